@@ -73,38 +73,37 @@ int refuse(const std::string& why) {
   return exit_usage;
 }
 
+// The flags with a value that shape a drawn run.
+constexpr const char* run_values[] = {"--nodes",    "--clients", "--restricted", "--eventual",
+                                      "--recipes",  "--feeds",   "--shards",     "--workload",
+                                      "--duration", "--pause",   "--faults",     "--limits"};
+
 struct SimFlags {
+  using Options = trial::PlanOptions;
+
   std::string seeds = "1..100", seed, scenario, shard = "1/1", faults = "all", limits = "hostile",
               mutant, workload, focus;
   uint64_t nodes = 3, clients = 16, restricted = 0, duration_s = 10, pause_us = 0,
            shrink_runs = 2'000;
-  bool shrink = false, reached = false, all_reached = false;
-  bool encryption = false;
-  uint64_t eventual = 0;
-  uint64_t recipes = 0;
-  bool dependent_jobs = false;
-  uint64_t feeds = 0;
-  uint64_t shards = 0;
-  uint64_t jobs = 0;
-  bool quotas = false;
-  bool documents = false, search = false;
-  bool zones = false;
-  bool shard_first = false;
-  bool leases = false;
-  bool governor = false, tiering = false, witness = false, progress = false, local_delays = false;
-  bool distant = false;
-  bool members = false;
-  bool everything = false;
+  uint64_t eventual = 0, recipes = 0, feeds = 0, shards = 0, jobs = 0;
+  bool shrink = false;
+  Options features;                                               // only its switches
+  std::vector<std::pair<const char*, bool Options::*>> switches;  // the flags for those
   OneRun one;
   ManyRuns many;
+
+  void feature(Flags& flags, const char* name, bool Options::*member, std::string help) {
+    switches.emplace_back(name, member);
+    flags.on(name, features.*member, std::move(help));
+  }
 
   void declare(Flags& flags) {
     flags.text("--seed", "N", seed, "replay one seed, and print the logs of its nodes");
     flags.text("--seeds", "A..B", seeds, "run this range of seeds");
     flags.text("--scenario", "FILE", scenario,
                "run a scenario file, such as one written by --write");
-    flags.on(
-        "--everything", everything,
+    feature(
+        flags, "--everything", &Options::everything,
         "try all features: most seeds focus on one mechanism, and the others mix features. With "
         "further flags for the run, each seed mixes features, and adds those of the flags; the "
         "defaults "
@@ -119,8 +118,8 @@ struct SimFlags {
                  "further clients, which use EVENTUAL, 0 to 50; snapshots are then compressed");
     flags.number("--recipes", "N", recipes,
                  "further clients, which use locks, queues and the other recipes, 0 to 50");
-    flags.on("--dependent-jobs", dependent_jobs,
-             "those clients also add jobs that wait for others");
+    feature(flags, "--dependent-jobs", &Options::dependent_jobs,
+            "those clients also add jobs that wait for others");
     flags.number("--feeds", "N", feeds,
                  "further clients, which mirror the data through feeds and views, 0 to 50");
     flags.number("--duration", "SECONDS", duration_s,
@@ -137,37 +136,41 @@ struct SimFlags {
   }
 
   void declare_features(Flags& flags) {
-    flags.on("--encryption", encryption,
-             "the nodes encrypt their files, and their keys change while faults strike");
-    flags.on("--sites", zones,
-             "nodes have zones and are drained, and clients read with bounds on staleness");
-    flags.on("--leases", leases, "leaders and followers answer reads under read leases");
-    flags.on("--governor", governor, "each node is short of memory at times, and defragments");
-    flags.on("--tiering", tiering,
-             "nodes keep values on their disks, with caches of random size, and some are damaged");
-    flags.on(
-        "--local-delays", local_delays,
+    feature(flags, "--encryption", &Options::encryption,
+            "the nodes encrypt their files, and their keys change while faults strike");
+    feature(flags, "--sites", &Options::zones,
+            "nodes have zones and are drained, and clients read with bounds on staleness");
+    feature(flags, "--leases", &Options::leases,
+            "leaders and followers answer reads under read leases");
+    feature(flags, "--governor", &Options::governor,
+            "each node is short of memory at times, and defragments");
+    feature(flags, "--tiering", &Options::tiering,
+            "nodes keep values on their disks, with caches of random size, and some are damaged");
+    feature(
+        flags, "--local-delays", &Options::local_delays,
         "in each sharded run, delay and interleave the messages between a node and its own groups");
-    flags.on("--distant", distant,
-             "nodes take the shortcuts for distant peers, such as early commits");
-    flags.on("--witness", witness,
-             "the last node is a witness, and at times holds the only copy of entries");
-    flags.on("--progress", progress,
-             "after the faults, links become distant and thin, and clients share keys: nobody may "
-             "starve, and no election may happen");
-    flags.on("--quotas", quotas, "some clients set memory quotas, and the others send any command");
-    flags.on("--search", search,
-             "some clients create indexes, search them and change their keys, and the others send "
-             "any command");
-    flags.on("--documents", documents,
-             "half of the clients work on JSON documents, and the others send any command");
-    flags.on("--members", members,
-             "nodes are added, promoted, moved and removed while faults strike");
+    feature(flags, "--distant", &Options::distant,
+            "nodes take the shortcuts for distant peers, such as early commits");
+    feature(flags, "--witness", &Options::witness,
+            "the last node is a witness, and at times holds the only copy of entries");
+    feature(flags, "--progress", &Options::progress,
+            "after the faults, links become distant and thin, and clients share keys: nobody may "
+            "starve, and no election may happen");
+    feature(flags, "--quotas", &Options::quotas,
+            "some clients set memory quotas, and the others send any command");
+    feature(flags, "--search", &Options::search,
+            "some clients create indexes, search them and change their keys, and the others send "
+            "any command");
+    feature(flags, "--documents", &Options::documents,
+            "half of the clients work on JSON documents, and the others send any command");
+    feature(flags, "--members", &Options::members,
+            "nodes are added, promoted, moved and removed while faults strike");
     flags.number(
         "--shards", "N", shards,
         "shard the cluster into N groups, 0 to 16, and keep moving their slots and replicas; "
         "the defaults are then 5 nodes, 12 clients and 3 seconds");
-    flags.on("--shard-first", shard_first, "shard the cluster before the clients begin");
+    feature(flags, "--shard-first", &Options::shard_first,
+            "shard the cluster before the clients begin");
     flags.text("--workload", "KIND", workload,
                "with --shards: all clients are of this kind, instead of a mix");
     flags.text("--mutant", "NAME", mutant,
@@ -216,14 +219,9 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
                      "--jobs", "--shard", "--results"},
                     "on a single run");
   if (given.scenario.empty()) return;
-  flags.warn_unused(
-      {"--seed",      "--nodes",          "--clients",     "--restricted",   "--eventual",
-       "--recipes",   "--feeds",          "--shards",      "--workload",     "--duration",
-       "--pause",     "--faults",         "--limits",      "--everything",   "--quotas",
-       "--documents", "--search",         "--members",     "--encryption",   "--sites",
-       "--leases",    "--dependent-jobs", "--shard-first", "--governor",     "--tiering",
-       "--witness",   "--progress",       "--focus",       "--local-delays", "--distant"},
-      "with --scenario");
+  flags.warn_unused({"--seed", "--focus"}, "with --scenario");
+  for (const char* name : run_values) flags.warn_unused({name}, "with --scenario");
+  for (const auto& [name, member] : given.switches) flags.warn_unused({name}, "with --scenario");
 }
 
 int list_mutants() {
@@ -280,32 +278,33 @@ int sim_scenario(const SimFlags& flags) {
 
 // nullptr: there is none.
 const char* plan_flags_error(const SimFlags& given) {
-  const bool apart = !given.everything;  // else the clients spare each other's data
+  const trial::PlanOptions& on = given.features;
+  const bool apart = !on.everything;  // else the clients spare each other's data
   if (given.nodes < 1 || given.nodes > 9) return "--nodes takes 1 to 9";
   if (given.clients < 1 || given.clients > 100) return "--clients takes 1 to 100";
   if (given.restricted > 50) return "--restricted takes 0 to 50";
   if (given.recipes > 50) return "--recipes takes 0 to 50";
-  if (apart && given.recipes > 0 && given.quotas) return "--recipes does not go with --quotas";
-  if (given.dependent_jobs && given.recipes == 0) return "--dependent-jobs needs --recipes";
+  if (apart && given.recipes > 0 && on.quotas) return "--recipes does not go with --quotas";
+  if (on.dependent_jobs && given.recipes == 0) return "--dependent-jobs needs --recipes";
   if (given.eventual > 50) return "--eventual takes 0 to 50";
-  if (apart && given.eventual > 0 && given.quotas) return "--eventual does not go with --quotas";
-  if (apart && (given.documents || given.search) && given.recipes + given.eventual > 0)
+  if (apart && given.eventual > 0 && on.quotas) return "--eventual does not go with --quotas";
+  if (apart && (on.documents || on.search) && given.recipes + given.eventual > 0)
     return "--documents and --search do not go with --recipes or --eventual";
   if (given.feeds > 50) return "--feeds takes 0 to 50";
   if (apart && given.feeds > 0 &&
-      (given.recipes + given.eventual + given.restricted > 0 || given.zones))
+      (given.recipes + given.eventual + given.restricted > 0 || on.zones))
     return "--feeds does not go with --recipes, --eventual, --restricted or --sites";
-  if (given.shard_first && given.shards == 0) return "--shard-first needs --shards";
-  if (given.witness && given.nodes < 3) return "--witness needs 3 nodes or more";
-  if (given.witness && (given.members || given.zones))
+  if (on.shard_first && given.shards == 0) return "--shard-first needs --shards";
+  if (on.witness && given.nodes < 3) return "--witness needs 3 nodes or more";
+  if (on.witness && (on.members || on.zones))
     return "--witness does not go with --members or --sites";
-  if (given.progress && (given.zones || given.governor || given.quotas))
+  if (on.progress && (on.zones || on.governor || on.quotas))
     return "--progress does not go with --sites, --governor or --quotas";
   if (given.shards > 16) return "--shards takes 0 to 16";
   if (!given.workload.empty() &&
-      (given.everything || given.feeds > 0 || given.quotas || given.documents || given.search))
+      (on.everything || given.feeds > 0 || on.quotas || on.documents || on.search))
     return "--workload does not go with --everything, --feeds, --quotas, --search or --documents";
-  if (given.workload == "evictions" && given.zones)
+  if (given.workload == "evictions" && on.zones)
     return "--workload evictions does not go with --sites";
   if (!given.workload.empty() && given.shards == 0) return "--workload needs --shards";
   if (!given.workload.empty() && !trial::shard_client_of(given.workload))
@@ -321,65 +320,40 @@ const char* plan_flags_error(const SimFlags& given) {
 // What to add to --seed for the same run, apart from the flags that go with a focus.
 std::string flags_of_run(const SimFlags& given, const Flags& flags) {
   std::string text;
-  if (given.everything) text += " --everything";
-  if (given.quotas) text += " --quotas";
-  if (given.search) text += " --search";
-  if (given.documents) text += " --documents";
-  if (given.dependent_jobs) text += " --dependent-jobs";
-  if (given.members) text += " --members";
-  for (const char* name :
-       {"--nodes", "--clients", "--restricted", "--eventual", "--recipes", "--feeds", "--shards",
-        "--workload", "--duration", "--pause", "--faults", "--limits", "--mutant"}) {
+  for (const auto& [name, member] : given.switches) {
+    const bool goes_with_focus =
+        member == &trial::PlanOptions::local_delays || member == &trial::PlanOptions::distant;
+    if (given.features.*member && !goes_with_focus) text += fmt::format(" {}", name);
+  }
+  for (const char* name : run_values) {
     if (flags.given(name)) text += fmt::format(" {} {}", name, flags.value(name));
   }
-  if (given.encryption) text += " --encryption";
-  if (given.zones) text += " --sites";
-  if (given.shard_first) text += " --shard-first";
-  if (given.leases) text += " --leases";
-  if (given.governor) text += " --governor";
-  if (given.tiering) text += " --tiering";
-  if (given.witness) text += " --witness";
-  if (given.progress) text += " --progress";
+  if (flags.given("--mutant")) text += " --mutant " + flags.value("--mutant");
   return text;
 }
 
 // Without the seed and the kinds of faults.
 trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   trial::PlanOptions plan;
-  if (given.everything) plan = trial::everything_plan_options();
+  if (given.features.everything) plan = trial::everything_plan_options();
   if (given.shards > 0) plan = trial::sharded_plan_options(static_cast<uint32_t>(given.shards));
-  plan.everything = given.everything;
+  for (const auto& [name, member] : given.switches) plan.*member = given.features.*member;
   const auto counts = [&](const char* name) {
-    return (given.shards == 0 && !given.everything) || flags.given(name);
+    return (given.shards == 0 && !plan.everything) || flags.given(name);
   };
   if (counts("--nodes")) plan.nodes = static_cast<uint32_t>(given.nodes);
   if (counts("--clients")) plan.clients = static_cast<uint32_t>(given.clients);
   plan.restricted = static_cast<uint32_t>(given.restricted);
   plan.recipes = static_cast<uint32_t>(given.recipes);
-  plan.dependent_jobs = given.dependent_jobs;
   plan.feeds = static_cast<uint32_t>(given.feeds);
   plan.eventual = static_cast<uint32_t>(given.eventual);
   if (counts("--duration")) plan.duration = seconds(static_cast<int64_t>(given.duration_s));
   plan.pause_mean = microseconds(static_cast<int64_t>(given.pause_us));
   plan.hostile = given.limits == "hostile";
-  plan.quotas = given.quotas;
-  plan.search = given.search;
-  plan.defers_indexing = given.search && !given.everything;
-  plan.documents = given.documents;
-  plan.members = given.members;
+  plan.defers_indexing = plan.search && !plan.everything;
   plan.faults = given.faults != "none";
-  plan.encryption = given.encryption;
-  plan.zones = given.zones;
-  plan.shard_first = given.shard_first;
-  plan.leases = given.leases;
-  plan.governor = given.governor;
-  plan.tiering = given.tiering;
-  plan.local_delays = given.local_delays;
-  plan.distant = given.distant;
-  plan.witness = given.witness;
-  plan.progress = given.progress;
-  plan.draws_cluster = given.everything && !flags.given("--shards") && !given.tiering &&
-                       !given.search && !given.witness && !given.progress;
+  plan.draws_cluster = plan.everything && !flags.given("--shards") && !plan.tiering &&
+                       !plan.search && !plan.witness && !plan.progress;
   plan.workload = trial::shard_client_of(given.workload);
   return plan;
 }
@@ -426,21 +400,21 @@ int sim(Arguments arguments) {
   campaign.flags = flags_of_run(given, flags);
   plan.draws_focus =
       campaign.flags == " --everything" + (given.mutant.empty() ? "" : " --mutant " + given.mutant);
-  if (given.local_delays) campaign.flags += " --local-delays";
-  if (given.distant) campaign.flags += " --distant";
+  if (plan.local_delays) campaign.flags += " --local-delays";
+  if (plan.distant) campaign.flags += " --distant";
   if (!given.focus.empty()) {
     if (!plan.draws_focus)
       return refuse("--focus needs --everything, and goes with no other flag that shapes the run");
     plan.focus = given.focus;
     campaign.flags += " --focus " + given.focus;
   }
-  if (given.everything && !flags.given("--shard"))
+  if (plan.everything && !flags.given("--shard"))
     given.many.jobs = std::max(std::thread::hardware_concurrency(), 1u);
   if (given.jobs > 0) given.many.jobs = given.jobs;
   if (given.seed.empty()) return run_many(campaign, given.many);
   given.one.mutant = given.mutant;
   given.one.command = fmt::format("coterie sim --seed {}{}", given.seed, campaign.flags);
-  if (given.everything) fmt::print("features: {}\n", trial::drawn_features(campaign, plan.seed));
+  if (plan.everything) fmt::print("features: {}\n", trial::drawn_features(campaign, plan.seed));
   const trial::Plan drawn = trial::draw_plan(plan);
   return given.shrink ? shrink_one(drawn, given.one, given.shrink_runs) : run_one(drawn, given.one);
 }

@@ -27,9 +27,14 @@ set_source_files_properties(state/search/dot_product.cc PROPERTIES COMPILE_OPTIO
 set_source_files_properties(state/rdb/vector_graph.cc PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)  # rare, but it can run for minutes
 coterie_module(state DIR server/state UNITY HEADERS state WITH_SUBFOLDERS RARE_PATHS USES coterie_base coterie_script coterie_hashing)
 target_link_libraries(coterie_state PRIVATE ${RE2_LINK_LIBRARIES})  # without its -pthread, which the precompiled header lacks
-coterie_module(node DIR server/node UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS RARE_PATHS USES coterie_raft coterie_log_time coterie_log coterie_state TEST_USES coterie_host coterie_sim)
-coterie_module(shard DIR server/shard UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS USES coterie_node coterie_state TEST_USES coterie_host coterie_sim)
+coterie_module(node DIR server/node UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS RARE_PATHS USES coterie_raft coterie_log_time coterie_log coterie_state TEST_USES node_cluster)
+coterie_module(shard DIR server/shard UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS USES coterie_node coterie_state TEST_USES node_cluster)
 coterie_module(host DIR server/host UNITY NO_CATCH HEADERS node USES coterie_node coterie_shard coterie_journal)
+if(COTERIE_TESTS)
+  add_library(node_cluster STATIC host/testing/node_cluster.cc host/testing/test_node.cc)
+  target_link_libraries(node_cluster PUBLIC coterie_host coterie_sim GTest::gtest)
+  coterie_test_helper(node_cluster node)
+endif()
 coterie_module(connection DIR server/connection UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS RARE_PATHS USES coterie_node coterie_state coterie_resp Boost::json)
 coterie_module(turn DIR server/turn UNITY NO_CATCH HEADERS node USES coterie_connection coterie_host TEST_USES coterie_sim)
 coterie_module(http DIR server/http UNITY NO_CATCH RARE_PATHS USES coterie_net)
@@ -38,4 +43,4 @@ pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose jansson)
 coterie_module(token DIR server/token UNITY NO_CATCH USES coterie_base coterie_tls PkgConfig::CJOSE OpenSSL::Crypto)
 coterie_module(audit DIR server/audit UNITY NO_CATCH USES coterie_net OpenSSL::Crypto)
 set_source_files_properties(serve/serve.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # cli_test replaces this object
-coterie_module(serve DIR server/serve UNITY NO_CATCH HEADERS node RARE_PATHS USES coterie_turn coterie_connection coterie_host coterie_net coterie_http coterie_monitor coterie_token coterie_audit coterie_encryption coterie_compression TEST_USES coterie_sim)
+coterie_module(serve DIR server/serve UNITY NO_CATCH HEADERS node RARE_PATHS USES coterie_turn coterie_connection coterie_host coterie_net coterie_http coterie_monitor coterie_token coterie_audit coterie_encryption coterie_compression TEST_USES node_cluster)

@@ -3,8 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/connection/testing/test_client.h"
-#include "coterie/server/host/node.h"
-#include "coterie/tools/sim/simulation.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace {
 struct Allocated {
@@ -46,6 +45,12 @@ struct Server final : world::Process {
   std::unique_ptr<node::Node> node;
 };
 
+ClusterSetup::Host host_server(world::World& world, const node::NodeOptions& options) {
+  auto server = std::make_unique<Server>(world, options);
+  node::Node* node = server->node.get();
+  return {std::move(server), node};
+}
+
 class Allocations : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -54,18 +59,9 @@ class Allocations : public ::testing::Test {
 #elif defined(__has_feature)
     if (__has_feature(address_sanitizer)) GTEST_SKIP() << "slabs are not recycled under it";
 #endif
-    node::NodeOptions options;
-    options.log.segment_bytes = 4u << 20;
-    options.named = {{NodeId(1), "a"}, {NodeId(2), "b"}, {NodeId(3), "c"}};
-    for (const auto& [id, address] : options.named) {
-      options.node = id;
-      simulation.add_node(
-          id, [options](world::World& world) { return std::make_unique<Server>(world, options); });
-    }
-    ASSERT_TRUE(simulation.run_until(
-        [&] { return first() != nullptr && first()->node->status().ready; }, seconds(30)));
+    ASSERT_TRUE(cluster.becomes_ready(1));
   }
-  Server* first() { return static_cast<Server*>(simulation.process(NodeId(1))); }
+  Server* first() { return cluster.at<Server>(1); }
 
   // Of the second of two pipelines.
   Allocated of_pipeline(size_t count, const std::vector<std::string>& words,
@@ -80,15 +76,17 @@ class Allocations : public ::testing::Test {
     Allocated result;
     for (int round = 0; round < 2; ++round) {
       allocated = {};
-      simulation.poke(NodeId(1), [&] { connection.on_bytes(requests); });
-      simulation.run_until([&] { return connection.output_bytes() >= replies.size(); }, seconds(5));
+      cluster.simulation.poke(NodeId(1), [&] { connection.on_bytes(requests); });
+      cluster.run_until([&] { return connection.output_bytes() >= replies.size(); }, seconds(5));
       result = allocated;
       EXPECT_TRUE(client.take() == replies);
     }
     return result;
   }
 
-  sim::Simulation simulation{sim::SimOptions{}};
+  NodeCluster cluster{
+      {.limits = [](node::NodeOptions& options) { options.log.segment_bytes = 4u << 20; },
+       .host = host_server}};
 };
 
 // What is left is the cost of the turns, and of queues that grow.

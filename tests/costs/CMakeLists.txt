@@ -3,7 +3,7 @@ if(COTERIE_SANITIZE)
   return()
 endif()
 add_library(cost_meters STATIC metered_cluster.cc metered_heap.cc)
-target_link_libraries(cost_meters PUBLIC coterie_trial)
+target_link_libraries(cost_meters PUBLIC coterie_trial node_cluster)
 coterie_test_helper(cost_meters node)
 
 coterie_test(budgets_test SOURCES budgets_test.cc budget_table.cc local_watch_test.cc operations.cc USES cost_meters)

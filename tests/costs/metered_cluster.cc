@@ -11,11 +11,10 @@
 #include "coterie/base/reply.h"
 #include "coterie/server/node/messages/shard_health.h"
 #include "coterie/server/node/testing/inspect.h"
-#include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/slot.h"
 #include "coterie/server/state/sharding/shard_state.h"
-#include "coterie/tools/trial/cluster/served_node.h"
+#include "coterie/tools/trial/served_test_util.h"
 #include "tests/costs/metered_heap.h"
 
 namespace coterie::costs {
@@ -53,20 +52,22 @@ sim::SimOptions fast_machines() {
   return options;
 }
 
-node::NodeOptions as_in_production(const Shape& shape, NodeId node) {
-  node::NodeOptions options;
-  options.node = node;
-  for (uint64_t id = 1; id <= shape.nodes; ++id)
-    options.named[NodeId(id)] = fmt::format("node-{}:7579", id);
-  options.log.reuse_secret = 1;
-  options.distant_from = node::usual_distant_from;
-  options.log.wide_sectors = true;
-  options.log.reserve_bytes = store::reserve_for_segments(options.log.segment_bytes);
-  options.replica.tiering.on = shape.tiered;
-  // Not 0, which is a mode for tests that looks at every key after each write.
-  options.replica.tiering.cache_bytes = shape.tiered ? std::optional<uint64_t>(1) : std::nullopt;
-  options.replica.tiering.first_scrub = seconds(3'600);
-  return options;
+ClusterSetup as_in_production(const Shape& shape) {
+  const auto limits = [shape](node::NodeOptions& options) {
+    options.log.reuse_secret = 1;
+    options.distant_from = node::usual_distant_from;
+    options.log.wide_sectors = true;
+    options.log.reserve_bytes = store::reserve_for_segments(options.log.segment_bytes);
+    options.replica.tiering.on = shape.tiered;
+    // Not 0, which is a mode for tests that looks at every key after each write.
+    options.replica.tiering.cache_bytes = shape.tiered ? std::optional<uint64_t>(1) : std::nullopt;
+    options.replica.tiering.first_scrub = seconds(3'600);
+  };
+  return {.nodes = shape.nodes,
+          .world = fast_machines(),
+          .address = "node-{}:7579",
+          .limits = limits,
+          .host = trial::served_node};
 }
 
 }  // namespace
@@ -78,6 +79,8 @@ struct MeteredCluster::Parts {
     size_t awaited = 0;
     resp::ReplyParser parser = resp::ReplyParser();
   };
+
+  explicit Parts(const Shape& shape) : cluster(as_in_production(shape)) {}
 
   trial::ServedNode& at(uint64_t node) { return *trial::served_at(simulation, NodeId(node)); }
   bool leads(uint64_t node, GroupId id) {
@@ -94,22 +97,16 @@ struct MeteredCluster::Parts {
 
   std::deque<Connection> connections;  // outlive the nodes
   Totals totals;
-  sim::Simulation simulation{fast_machines()};
+  NodeCluster cluster;
+  sim::Simulation& simulation = cluster.simulation;
 };
 
-MeteredCluster::MeteredCluster(const Shape& shape) : parts_(std::make_unique<Parts>()) {
-  state::reclaim_all();
+MeteredCluster::MeteredCluster(const Shape& shape) : parts_(std::make_unique<Parts>(shape)) {
   set_heap_owner(node_in_its_turn);
-  sim::Simulation& simulation = parts_->simulation;
-  simulation.on_frame([this](NodeId, const std::vector<Payload>& frame) {
+  parts_->simulation.on_frame([this](NodeId, const std::vector<Payload>& frame) {
     parts_->totals.sent_bytes += world::frame_header_bytes;
     for (const Payload& part : frame) parts_->totals.sent_bytes += part.size();
   });
-  for (uint64_t id = 1; id <= shape.nodes; ++id) {
-    simulation.add_node(NodeId(id), [options = as_in_production(shape, NodeId(id))](auto& world) {
-      return std::make_unique<trial::ServedNode>(world, options);
-    });
-  }
   run_for(seconds(4));
   for (uint32_t node = 2; node <= shape.nodes; ++node) {
     if (parts_->leads(node, state::control_group))

@@ -1,7 +1,7 @@
 // Whole nodes that measure their round trips.
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/links_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/router/read_rounds.h"
 
@@ -10,24 +10,19 @@ namespace {
 
 constexpr Duration far = milliseconds(40), near = microseconds(200);
 
-class DistantNodes : public ::testing::Test, public LinkedNodes {
+class DistantNodes : public ::testing::Test, public NodeCluster {
  protected:
   DistantNodes()
-      : LinkedNodes([](NodeOptions& options) {
-          options.distant_from = usual_distant_from;
-          options.replica.raft.snapshot_chunk_bytes = 4u << 10;
-          options.replica.keep_log_bytes = 0;
-        }) {}
+      : NodeCluster(linked_nodes([](NodeOptions& own) {
+          own.distant_from = usual_distant_from;
+          own.replica.raft.snapshot_chunk_bytes = 4u << 10;
+          own.replica.keep_log_bytes = 0;
+        })) {}
 
   // Of one node's links, or of all. The nodes then have the time to measure them.
   void set_round_trip(Duration time, uint64_t of = 0, uint64_t bytes_per_second = 0) {
     narrow(bytes_per_second, of, time);
     simulation.run_for(seconds(7));
-  }
-  void set_sync_time(uint64_t id, Duration time) {
-    sim::DiskOptions options = simulation.disk(NodeId(id)).options();
-    options.sync_delay = sim::Delay::constant(time);
-    simulation.disk(NodeId(id)).set_options(options);
   }
   int64_t round_trips_of(uint64_t id, const Words& words) {
     const Instant before = simulation.now();
@@ -37,8 +32,7 @@ class DistantNodes : public ::testing::Test, public LinkedNodes {
   size_t groups_led_by(uint64_t id) { return node(id).groups().led_here().size(); }
   // Within a turn of node 1.
   Ticket set(uint64_t client, const std::string& key) {
-    const std::string_view args[] = {key, "1"};
-    return node(1).router().write({1'000 + client}, *state::find_command("set"), 0, args, {});
+    return at(1)->write(1'000 + client, {"set", key, "1"});
   }
   // 48 clients of node 1 write in a closed loop. Returns how many writes share an entry.
   double writes_in_an_entry() {
@@ -52,7 +46,7 @@ class DistantNodes : public ::testing::Test, public LinkedNodes {
     std::vector<Ticket> tickets(48);
     const auto write_again = [&] {
       for (uint64_t i = 0; i < tickets.size(); ++i) {
-        if (tickets[i] == 0 || !process(1).replies[tickets[i]].empty())
+        if (tickets[i] == 0 || !at(1)->replies[tickets[i]].empty())
           tickets[i] = set(i, std::to_string(++writes));
       }
     };
@@ -78,7 +72,7 @@ TEST_F(DistantNodes, EachWritesAndReadsInOneRoundTripAndCountsItsCommandsOnce) {
     }
   }
   simulation.run_for(seconds(1));
-  for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(process(id).activity.counters.hits, 4u);
+  for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(at(id)->activity.counters.hits, 4u);
 }
 
 TEST_F(DistantNodes, AnIndexGrowsByManyStepsInARoundTrip) {
@@ -120,13 +114,14 @@ TEST_F(DistantNodes, ASnapshotFillsTheLink) {
   simulation.crash(NodeId(3));
   for (uint64_t i = 0; i < 60; ++i)
     run(1, {"set", std::to_string(i), std::string(bytes / 60, 'x')});
-  await(ask(1, [](Node& one) { return *one.save(); }));
+  save(1);
   set_round_trip(milliseconds(150), 3, rate);
   simulation.start(NodeId(3));
-  ASSERT_TRUE(
-      until([&] { return machine(1).progress().at(NodeId(3)).snapshot.acked_bytes > rate / 10; }));
+  ASSERT_TRUE(run_until(
+      [&] { return machine(1).progress().at(NodeId(3)).snapshot.acked_bytes > rate / 10; }));
   const Instant before = simulation.now();
-  ASSERT_TRUE(until([&] { return machine(3).snapshot().index == machine(1).snapshot().index; }));
+  ASSERT_TRUE(
+      run_until([&] { return machine(3).snapshot().index == machine(1).snapshot().index; }));
   EXPECT_GT((bytes - rate / 10.0) / (simulation.now() - before).seconds(), 0.8 * rate);
 }
 
@@ -134,7 +129,7 @@ TEST_F(DistantNodes, APointOfABackupHoldsUpNoReader) {
   shard(3);
   set_round_trip(far);
   const Answer point =
-      ask(1, [](Node& one) { return one.read_backup(1, {.kind = BackupRequest::Kind::point}); });
+      send(1, [](Node& one) { return one.read_backup(1, {.kind = BackupRequest::Kind::point}); });
   for (int reads = 0; point().empty() && reads < 100; ++reads) {
     send(2, {"mset", "a", "1", "b", "1"});
     EXPECT_EQ(round_trips_of(3, {"get", "other"}), 1);
@@ -145,7 +140,7 @@ TEST_F(DistantNodes, APointOfABackupHoldsUpNoReader) {
 TEST_F(DistantNodes, AllLeadersLeaveALinkThatKeepsGettingSlowOnlyOnce) {
   shard(3);
   set_round_trip(far, 1);
-  ASSERT_TRUE(until([&] { return groups_led_by(1) == 0; }));
+  ASSERT_TRUE(run_until([&] { return groups_led_by(1) == 0; }));
   simulation.run_for(seconds(2));
   const MemberStatus seen = node(2).status().members.at(0);
   EXPECT_TRUE(seen.slow);
@@ -154,7 +149,7 @@ TEST_F(DistantNodes, AllLeadersLeaveALinkThatKeepsGettingSlowOnlyOnce) {
   for (const Duration time : {near, near, far, far, near, near, far}) set_round_trip(time, 1);
   EXPECT_EQ(elections(), before);
   set_round_trip(near, 1);
-  EXPECT_TRUE(until([&] { return groups_led_by(1) == 1; })) << "its planned group comes back";
+  EXPECT_TRUE(run_until([&] { return groups_led_by(1) == 1; })) << "its planned group comes back";
 }
 
 TEST_F(DistantNodes, TheLeaderLeavesASlowDiskUnlessAllAreSlow) {

@@ -10,7 +10,7 @@ coterie_test(recipe_run_mutants_test SOURCES recipe_run_mutants_test.cc USES rec
 
 # Those that show in whole clusters.
 add_library(hunt STATIC hunt.cc)
-target_link_libraries(hunt PUBLIC coterie_trial coterie_raft_cluster coterie_encryption)
+target_link_libraries(hunt PUBLIC node_cluster coterie_trial coterie_raft_cluster coterie_encryption)
 coterie_test_helper(hunt node)
 add_executable(mutants_table mutants_table.cc)
 target_link_libraries(mutants_table PRIVATE hunt)
@@ -21,26 +21,15 @@ function(cluster_bugs_test name)
 endfunction()
 
 cluster_bugs_test(sim_mutants_test SOURCES sim_mutants_test.cc TIMEOUT 900)
-cluster_bugs_test(restore_mutants_test SOURCES restore_mutants_test.cc members_mutants_test.cc)
-cluster_bugs_test(import_mutants_test SOURCES import_mutants_test.cc)
-cluster_bugs_test(encryption_mutants_test SOURCES encryption_mutants_test.cc)
-cluster_bugs_test(eventual_mutants_test SOURCES eventual_mutants_test.cc)
-cluster_bugs_test(everything_mutants_test SOURCES everything_mutants_test.cc survey_mutants_test.cc TIMEOUT 900)
-cluster_bugs_test(feed_mutants_test SOURCES feed_mutants_test.cc shard_feed_mutants_test.cc)
 cluster_bugs_test(shard_mutants_test SOURCES shard_mutants_test.cc LABELS slow TIMEOUT 900)
-cluster_bugs_test(allowance_mutants_test SOURCES allowance_mutants_test.cc TIMEOUT 900)
-cluster_bugs_test(copy_mutants_test SOURCES copy_mutants_test.cc)
-cluster_bugs_test(tiering_mutants_test SOURCES tiering_mutants_test.cc TIMEOUT 900)
-cluster_bugs_test(search_mutants_test SOURCES search_mutants_test.cc TIMEOUT 900)
-cluster_bugs_test(witness_mutants_test SOURCES witness_mutants_test.cc TIMEOUT 900)
-cluster_bugs_test(zones_mutants_test SOURCES zones_mutants_test.cc)
-cluster_bugs_test(divergence_mutants_test SOURCES divergence_mutants_test.cc)
-cluster_bugs_test(offer_mutants_test SOURCES offer_mutants_test.cc)
-cluster_bugs_test(flow_mutants_test SOURCES flow_mutants_test.cc)
-cluster_bugs_test(time_mutants_test SOURCES time_mutants_test.cc)
-cluster_bugs_test(read_mutants_test SOURCES read_mutants_test.cc)
-cluster_bugs_test(disk_mutants_test SOURCES disk_mutants_test.cc)
-cluster_bugs_test(backup_mutants_test SOURCES backup_mutants_test.cc USES coterie_backup)
+# Those that a fixed schedule finds.
+cluster_bugs_test(schedule_mutants_test USES coterie_backup
+                  SOURCES backup_mutants_test.cc disk_mutants_test.cc divergence_mutants_test.cc feed_mutants_test.cc flow_mutants_test.cc import_mutants_test.cc
+                          members_mutants_test.cc offer_mutants_test.cc read_mutants_test.cc restore_mutants_test.cc shard_feed_mutants_test.cc time_mutants_test.cc)
+# Those that runs with a certain feature find.
+cluster_bugs_test(feature_mutants_test TIMEOUT 900
+                  SOURCES allowance_mutants_test.cc copy_mutants_test.cc encryption_mutants_test.cc eventual_mutants_test.cc everything_mutants_test.cc
+                          search_mutants_test.cc survey_mutants_test.cc tiering_mutants_test.cc witness_mutants_test.cc zones_mutants_test.cc)
 
 # Those that a unit test finds. The tests of these modules are linked into one program, which takes its bug from the environment.
 add_executable(shard_tests_with_bugs bug_from_environment.cc)

@@ -1,5 +1,4 @@
 // The planted bugs of frozen copies and of loading a snapshot, which show only while memory is short.
-#include <numeric>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,14 +8,10 @@
 namespace coterie::trial {
 namespace {
 
-// Why the first seed fails that passes without the bug; empty: there is none.
 std::string found_under_pressure(const std::string& mutant, PlanOptions options = {}) {
   options.governor = true;
   options.duration = seconds(5);
-  std::vector<uint64_t> seeds(150);
-  std::iota(seeds.begin(), seeds.end(), 1);
-  const auto found = hunt(mutant, seeds, options);
-  return found ? found->failure + ": " + found->reason : "";
+  return how_found(mutant, 150, options);
 }
 
 TEST(CopyMutants, WritesOutrunASnapshot) {

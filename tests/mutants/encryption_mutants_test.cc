@@ -1,6 +1,5 @@
 // The planted bugs of encryption at rest, which only a plan with encryption can show. Each gets the
 // kinds of faults that it needs, so that a few short runs find it.
-#include <numeric>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -29,26 +28,14 @@ class EncryptionMutants : public ::testing::Test {
             .workload = {}};
   }
 
-  // Why the first seed fails that passes without the bug; empty: there is none.
   static std::string found(const std::string& mutant, std::set<FaultKind> faults) {
-    std::vector<uint64_t> seeds(200);
-    std::iota(seeds.begin(), seeds.end(), 1);
-    const auto failure = hunt(mutant, seeds, plans_with(std::move(faults)));
-    return failure ? failure->failure + ": " + failure->reason : "";
+    return how_found(mutant, 200, plans_with(std::move(faults)));
   }
 
-  // The same for a bug that needs one particular fault, given as lines of a scenario.
+  // For a bug that needs one particular fault, given as lines of a scenario.
   static std::string found_in(const std::string& mutant, const std::string& lines) {
-    Plan plan = read_scenario(
-                    "encryption yes\nfreeze no\nkeys 3\nclient 0 strings\n"
-                    "client 1 strings\n" +
-                    lines)
-                    ->plan;
-    for (plan.seed = 1; plan.seed <= 40; ++plan.seed) {
-      const auto failure = try_plan(mutant, plan);
-      if (failure && !try_plan("", plan)) return failure->failure + ": " + failure->reason;
-    }
-    return "";
+    return how_found_in(
+        mutant, "encryption yes\nfreeze no\nkeys 3\nclient 0 strings\nclient 1 strings\n" + lines);
   }
 };
 

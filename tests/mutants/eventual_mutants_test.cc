@@ -1,6 +1,5 @@
 // The planted bugs of EVENTUAL, which only a plan with its clients can show. Each gets the kinds of
 // faults that it needs, so that a few short runs find it.
-#include <numeric>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -26,14 +25,6 @@ PlanOptions eventual_plans(std::set<FaultKind> faults) {
   return options;
 }
 
-// Why the first seed fails that passes without the bug; empty: there is none.
-std::string eventual_failure(const std::string& mutant, const PlanOptions& options) {
-  std::vector<uint64_t> seeds(200);
-  std::iota(seeds.begin(), seeds.end(), 1);
-  const auto failure = hunt(mutant, seeds, options);
-  return failure ? failure->reason : "";
-}
-
 TEST(EventualMutants, WithoutThemTheRunPassesAndIsRepeatable) {
   Scenario scenario;
   scenario.plan = draw_plan(eventual_plans({FaultKind::crash, FaultKind::partition}));
@@ -44,34 +35,34 @@ TEST(EventualMutants, WithoutThemTheRunPassesAndIsRepeatable) {
 }
 
 TEST(EventualMutants, AppliedAgain) {
-  EXPECT_THAT(eventual_failure("eventual-applied-again", eventual_plans({FaultKind::kill})),
+  EXPECT_THAT(how_found("eventual-applied-again", 200, eventual_plans({FaultKind::kill})),
               HasSubstr("applied twice"));
 }
 
 TEST(EventualMutants, SnapshotWithoutMarks) {
-  EXPECT_NE(eventual_failure("eventual-snapshot-without-marks", eventual_plans({FaultKind::kill})),
+  EXPECT_NE(how_found("eventual-snapshot-without-marks", 200, eventual_plans({FaultKind::kill})),
             "");
 }
 
 TEST(EventualMutants, StreamReused) {
-  EXPECT_THAT(eventual_failure("eventual-stream-reused", eventual_plans({FaultKind::kill})),
+  EXPECT_THAT(how_found("eventual-stream-reused", 200, eventual_plans({FaultKind::kill})),
               HasSubstr("of EVENTUAL is"));  // lost, or out of the order of its ids
 }
 
 TEST(EventualMutants, NotSynced) {
-  EXPECT_THAT(eventual_failure("eventual-not-synced",
-                               eventual_plans({FaultKind::crash, FaultKind::partition})),
+  EXPECT_THAT(how_found("eventual-not-synced", 200,
+                        eventual_plans({FaultKind::crash, FaultKind::partition})),
               HasSubstr("is lost"));
 }
 
 TEST(EventualMutants, DroppedWhenSent) {
-  EXPECT_THAT(eventual_failure("eventual-dropped-when-sent",
-                               eventual_plans({FaultKind::kill, FaultKind::partition})),
+  EXPECT_THAT(how_found("eventual-dropped-when-sent", 200,
+                        eventual_plans({FaultKind::kill, FaultKind::partition})),
               HasSubstr("is lost"));
 }
 
 TEST(EventualMutants, FullDiskIgnored) {
-  EXPECT_THAT(eventual_failure("eventual-full-disk-ignored", eventual_plans({FaultKind::full})),
+  EXPECT_THAT(how_found("eventual-full-disk-ignored", 200, eventual_plans({FaultKind::full})),
               HasSubstr("is lost"));
 }
 
@@ -79,7 +70,7 @@ TEST(EventualMutants, InClear) {
   use_cryptography(encryption::openssl_cryptography());
   PlanOptions options = eventual_plans({FaultKind::drift});
   options.encryption = true;
-  EXPECT_THAT(eventual_failure("eventual-in-clear", options), HasSubstr("reports all files"));
+  EXPECT_THAT(how_found("eventual-in-clear", 200, options), HasSubstr("reports all files"));
 }
 
 }  // namespace

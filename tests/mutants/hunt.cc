@@ -20,6 +20,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/test_paths.h"
 #include "coterie/tools/trial/plan/mutants.h"
+#include "coterie/tools/trial/scenario.h"
 #include "coterie/tools/trial/trial.h"
 #include "tests/sim/chosen_seeds.h"
 
@@ -137,6 +138,22 @@ std::optional<Found> hunt(const std::string& mutant, const std::vector<uint64_t>
     while (seeds[begin++] != found->seed) continue;
   }
   return {};
+}
+
+std::string how_found(const std::string& mutant, uint64_t seeds, const PlanOptions& options) {
+  std::vector<uint64_t> all(seeds);
+  std::iota(all.begin(), all.end(), 1);
+  const auto found = hunt(mutant, all, options);
+  return found ? found->failure + ": " + found->reason : "";
+}
+
+std::string how_found_in(const std::string& mutant, const std::string& scenario) {
+  Plan plan = read_scenario(scenario)->plan;
+  for (plan.seed = 1; plan.seed <= 40; ++plan.seed) {
+    const auto found = try_plan(mutant, plan);
+    if (found && !try_plan("", plan)) return found->failure + ": " + found->reason;
+  }
+  return "";
 }
 
 std::vector<Runs> test_run() {

@@ -32,6 +32,11 @@ std::optional<Found> try_plan(const std::string& mutant, const Plan& plan);
 std::optional<Found> hunt(const std::string& mutant, const std::vector<uint64_t>& seeds,
                           PlanOptions options);
 
+// How the first of the seeds from 1 on fails that passes without the bug, as "failure: reason". Empty: none does.
+std::string how_found(const std::string& mutant, uint64_t seeds, const PlanOptions& options);
+// The same for 40 seeds of a scenario, given as its text.
+std::string how_found_in(const std::string& mutant, const std::string& scenario);
+
 // The runs of the test run (tests/sim/CMakeLists.txt): the chosen seeds, those of clusters of five
 // nodes, and the quick ones.
 struct Runs {

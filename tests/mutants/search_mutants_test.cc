@@ -1,5 +1,4 @@
 // The planted bugs of search that the simulator finds. The others are in tiering_bugs.cmake.
-#include <numeric>
 
 #include <gtest/gtest.h>
 
@@ -14,9 +13,7 @@ bool is_found_with(const std::string& bug, uint32_t shards, bool defers = false)
   options.defers_indexing = defers;
   options.shards = shards;
   options.duration = seconds(3);
-  std::vector<uint64_t> seeds(300);
-  std::iota(seeds.begin(), seeds.end(), 1);
-  return hunt("search-" + bug, seeds, options).has_value();
+  return !how_found("search-" + bug, 300, options).empty();
 }
 
 class SearchMutants : public ::testing::TestWithParam<std::string> {};

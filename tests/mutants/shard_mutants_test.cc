@@ -15,7 +15,6 @@
 #include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/groups_test_util.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
-#include "coterie/server/state/sharding/catalog.h"
 #include "coterie/tools/trial/trial.h"
 #include "tests/mutants/hunt.h"
 
@@ -216,21 +215,9 @@ bool a_leader_that_is_cut_off_serves_no_read() {
   shard::testing::GroupsCluster cluster(3);
   cluster.add_group({1, 2, 3});
   EXPECT_TRUE(cluster.settles_on({1, 2, 3}));
-  const state::StateData& control = node::live_state(cluster.at(1)->control)->data();
-  const state::Operation catalog =
-      state::SetCatalog{cluster.group, 1, state::encode_catalog(control)};
-  cluster.await(cluster.send(1, cluster.group,
-                             *state::command_by_number(state::number::shard_operation),
-                             {state::encode(catalog).text()}));
+  cluster.give_catalog();
   cluster.simulation.partition({NodeId(1)});
-  const auto answer = std::make_shared<std::optional<std::string>>();
-  cluster.simulation.poke(NodeId(1), [&] {
-    const std::string_view key = "counter";
-    cluster.at(1)->groups.read(cluster.group,
-                               {.command = state::find_command("get"), .args = {&key, 1}},
-                               [answer](const Reply& reply) { *answer = reply.text(); });
-  });
-  return cluster.await(answer).starts_with("-CLUSTERDOWN");
+  return cluster.await(cluster.send_get(1, false)).starts_with("-CLUSTERDOWN");
 }
 
 TEST(ShardSchedules, FindTheOthers) {

@@ -1,5 +1,4 @@
 // The planted bugs of tiering and of increments that the simulator finds. Unit tests find the others (tiering_bugs.cmake).
-#include <numeric>
 
 #include <gtest/gtest.h>
 
@@ -18,10 +17,8 @@ TEST_P(TieringMutants, IsFound) {
   options.tiering = true;
   options.encryption = GetParam() == "values-keep-old-key";
   options.duration = seconds(3);
-  std::vector<uint64_t> seeds(300);
-  std::iota(seeds.begin(), seeds.end(), 1);
-  EXPECT_TRUE(hunt(GetParam().starts_with("increment") ? GetParam() : "tiering-" + GetParam(),
-                   seeds, options));
+  const std::string prefix = GetParam().starts_with("increment") ? "" : "tiering-";
+  EXPECT_NE(how_found(prefix + GetParam(), 300, options), "");
 }
 
 INSTANTIATE_TEST_SUITE_P(

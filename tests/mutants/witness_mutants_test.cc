@@ -1,5 +1,4 @@
 // The planted bugs of a witness, each with the check that must notice it.
-#include <numeric>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,16 +10,12 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// Why the first seed fails that passes without the bug; empty: there is none.
 std::string found_with_witness(const std::string& mutant, uint32_t restricted = 0) {
   PlanOptions options;
   options.witness = true;
   options.restricted = restricted;
   options.duration = seconds(5);
-  std::vector<uint64_t> seeds(100);
-  std::iota(seeds.begin(), seeds.end(), 1);
-  const auto found = hunt("witness-" + mutant, seeds, options);
-  return found ? found->reason : "";
+  return how_found("witness-" + mutant, 100, options);
 }
 
 TEST(WitnessMutants, TheOnlyOtherCopyIsDropped) {

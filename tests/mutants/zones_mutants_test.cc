@@ -3,7 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/tools/trial/scenario.h"
 #include "tests/mutants/hunt.h"
 
 namespace coterie::trial {
@@ -11,15 +10,9 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// Why the first seed fails that passes without the bug; empty: there is none. The runs are short, and
-// have no faults but those of `lines`, which are lines of a scenario.
+// The runs are short, and have no faults but those of `lines`, which are lines of a scenario.
 std::string found_with_zones(const std::string& mutant, const std::string& lines = "") {
-  Plan plan = read_scenario("sites yes\nduration 2s\nfreeze no\nclient 0 strings\n" + lines)->plan;
-  for (plan.seed = 1; plan.seed <= 40; ++plan.seed) {
-    const auto failure = try_plan(mutant, plan);
-    if (failure && !try_plan("", plan)) return failure->reason;
-  }
-  return "";
+  return how_found_in(mutant, "sites yes\nduration 2s\nfreeze no\nclient 0 strings\n" + lines);
 }
 
 TEST(ZonesMutants, OfTheStalenessBound) {

@@ -171,7 +171,8 @@ std::set<std::string> test_code(const std::vector<SourceFile>& tree) {
   std::set<std::string> included, production;
   std::vector<const SourceFile*> waiting;
   const auto is_test = [](const std::string& path) {
-    return path.ends_with("_test.cc") || path.starts_with("tests/");
+    return path.ends_with("_test.cc") || path.starts_with("tests/") ||
+           (path.contains("/testing/") && !path.ends_with("_fuzz.cc"));
   };
   for (const SourceFile& file : tree) {
     for (const std::string& line : file.code) included.emplace(quoted_include(line));

@@ -18,7 +18,7 @@ void reset_after_correction(WrongClocks& cluster) {
   cluster.step_clocks(Duration{} - clock_error);
   ASSERT_FALSE(cluster.time_is_right());
   ASSERT_EQ(cluster.ask_for_reset(), ok_reply);
-  ASSERT_TRUE(cluster.until([&] { return cluster.time_is_right(); }));
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.time_is_right(); }));
 }
 
 // The first integer after `label`.
@@ -53,13 +53,12 @@ TEST(TimeReset, FollowsNeitherOneClockOfTwoNorClocksThatWereNeverSet) {
   cluster.step_clocks(milliseconds(clock_error.ms() * 2 - cluster.right_ms()));
   cluster.simulation.run_for(seconds(40));
   EXPECT_TRUE(cluster.session({"second"}, seconds(3'600)));
-  EXPECT_EQ(node::live_state(cluster.at(1).node->control())->settings().time_resets.asked, 0U);
+  EXPECT_EQ(node::live_state(cluster.node(1).control())->settings().time_resets.asked, 0U);
 }
 
 TEST(TimeReset, ComesForADataGroupWhoseOnlyClockWasAhead) {
   WrongClocks cluster(3, 1);
-  cluster.change({.count = 1, .copies = 1});
-  ASSERT_TRUE(cluster.settles());
+  ASSERT_TRUE(cluster.settles_after({.count = 1, .copies = 1}));
   const NodeId member = cluster.health()->groups[1].record.members.at(0);
   cluster.simulation.step_wall_clock(member, clock_error);
   cluster.lease("lease", seconds(300));
@@ -79,45 +78,45 @@ TEST(TimeReset, ChangesNothingWhileTheTimeIsRight) {
   for (int i = 0; i < 2; ++i) ASSERT_EQ(cluster.ask_for_reset(), ok_reply);
   EXPECT_EQ(cluster.number({"pexpiretime", "lease"}), deadline);
   const state::TimeResets& resets =
-      node::live_state(cluster.at(1).node->control())->settings().time_resets;
+      node::live_state(cluster.node(1).control())->settings().time_resets;
   EXPECT_EQ(resets.done, 2U);
   EXPECT_EQ(resets.total_ms, 0);
 }
 
 TEST(TimeReset, FieldsStreamsViewsAndRepliesFollow) {
   WrongClocks cluster(3, 1);
-  cluster.run({"hsetex", "old", "ex", "90000", "fields", "1", "f", "v"});
-  cluster.run({"set", "lost", "v", "ex", "600"});
+  cluster.ask({"hsetex", "old", "ex", "90000", "fields", "1", "f", "v"});
+  cluster.ask({"set", "lost", "v", "ex", "600"});
   cluster.step_clocks(clock_error);
-  cluster.run({"hsetex", "new", "ex", "100", "fields", "1", "f", "v"});
+  cluster.ask({"hsetex", "new", "ex", "100", "fields", "1", "f", "v"});
   const int64_t token = cluster.number({"set", "lock", "owner", "ex", "100", "token"});
-  const std::string id = cluster.run({"xadd", "jobs", "*", "f", "v"});
-  cluster.run_subcommand({"xgroup", "create", "jobs", "g", "0"});
-  ASSERT_THAT(cluster.run({"xreadgroup", "group", "g", "c", "streams", "jobs", ">"}),
+  const std::string id = cluster.ask({"xadd", "jobs", "*", "f", "v"});
+  cluster.ask({"xgroup", "create", "jobs", "g", "0"});
+  ASSERT_THAT(cluster.ask({"xreadgroup", "group", "g", "c", "streams", "jobs", ">"}),
               HasSubstr(id));
-  cluster.run_subcommand({"view", "open"});
+  cluster.ask({"view", "open"});
   const auto data = [&]() -> const state::StateData& {
-    return node::live_state(cluster.at(1).node->control())->data();
+    return node::live_state(cluster.node(1).control())->data();
   };
   const int64_t steady_ms = data().steady_ms();
   reset_after_correction(cluster);
 
-  EXPECT_NEAR(integer_after(cluster.run({"httl", "old", "fields", "1", "f"}), "*"), 90'000, 15);
-  EXPECT_NEAR(integer_after(cluster.run({"httl", "new", "fields", "1", "f"}), "*"), 200, 15);
+  EXPECT_NEAR(integer_after(cluster.ask({"httl", "old", "fields", "1", "f"}), "*"), 90'000, 15);
+  EXPECT_NEAR(integer_after(cluster.ask({"httl", "new", "fields", "1", "f"}), "*"), 200, 15);
   EXPECT_EQ(cluster.number({"exists", "lost"}), 0);
   EXPECT_EQ(data().keyspace.revision(0, state::KeyPlace("lock"), 0), Revision(token));
-  EXPECT_GT(cluster.run({"xadd", "jobs", "*", "f", "v"}), id);
+  EXPECT_GT(cluster.ask({"xadd", "jobs", "*", "f", "v"}), id);
   EXPECT_NEAR(data().steady_ms() - steady_ms, 0, 5'000);
   ASSERT_NE(data().views, nullptr);
   EXPECT_NEAR(data().views->next_deadline_ms - cluster.right_ms(), 60'000, 5'000);
-  EXPECT_THAT(cluster.run({"xautoclaim", "jobs", "g", "other", "1000", "0"}), HasSubstr(id));
+  EXPECT_THAT(cluster.ask({"xautoclaim", "jobs", "g", "other", "1000", "0"}), HasSubstr(id));
   cluster.simulation.run_for(seconds(210));
   EXPECT_EQ(cluster.number({"exists", "new", "lock"}), 0);
 }
 
 TEST(TimeReset, StreamsForgetIdempotentMessagesOnTime) {
   WrongClocks cluster(3, 1);
-  const auto add = [&] { return cluster.run({"xadd", "jobs", "idmp", "p", "m", "*", "f", "v"}); };
+  const auto add = [&] { return cluster.ask({"xadd", "jobs", "idmp", "p", "m", "*", "f", "v"}); };
   cluster.step_clocks(clock_error);
   const std::string id = add();
   reset_after_correction(cluster);
@@ -129,17 +128,15 @@ TEST(TimeReset, StreamsForgetIdempotentMessagesOnTime) {
 
 TEST(TimeReset, WaitersTimeOutOnTime) {
   WrongClocks cluster(3, 1);
-  cluster.run_subcommand({"xgroup", "create", "jobs", "g", "0", "mkstream"});
+  cluster.ask({"xgroup", "create", "jobs", "g", "0", "mkstream"});
   cluster.step_clocks(clock_error);
   int answered = 0;
-  cluster.simulation.poke(NodeId(2), [&] {
-    const auto count = [&](const std::string& /*reply*/) { ++answered; };
-    cluster.at(2).write(1, {"blpop", "list", "20"}, count);
-    cluster.at(2).write(2,
-                        {"xreadgroup", "group", "g", "block", "block", "20000", "claim", "5",
-                         "streams", "jobs", ">"},
-                        count);
-  });
+  const auto count = [&](const std::string& /*reply*/) { ++answered; };
+  cluster.post(2, 1, {"blpop", "list", "20"}, count);
+  cluster.post(
+      2, 2,
+      {"xreadgroup", "group", "g", "block", "block", "20000", "claim", "5", "streams", "jobs", ">"},
+      count);
   cluster.simulation.run_for(seconds(1));
   reset_after_correction(cluster);
   cluster.simulation.run_for(seconds(14));
@@ -155,18 +152,17 @@ TEST(TimeReset, OutlastsTheLossOfItsLeaderAtAnyMoment) {
     cluster.step_clocks(clock_error);
     cluster.lease("lease", seconds(300));
     cluster.step_clocks(Duration{} - clock_error);
-    const NodeId leader = cluster.at(1).node->leader();
-    cluster.simulation.poke(leader,
-                            [&] { WrongClocks::send_reset(*cluster.at(leader.value).node); });
-    ASSERT_TRUE(cluster.until([&] {
-      return node::live_state(cluster.at(leader.value).node->control())
-                 ->settings()
-                 .time_resets.asked == 1;
+    const NodeId leader = cluster.node(1).leader();
+    cluster.post(leader.value, 1, {numbered(state::ask_time_reset_number)});
+    ASSERT_TRUE(cluster.run_until([&] {
+      return node::live_state(cluster.node(leader.value).control())->settings().time_resets.asked ==
+             1;
     }));
     cluster.simulation.run_for(microseconds(static_cast<int64_t>(seed * seed * 50)));
     cluster.simulation.crash(leader);
     cluster.simulation.run_for(seconds(3));
     cluster.start_all();
+    EXPECT_TRUE(cluster.becomes_ready(1));
     cluster.simulation.run_for(seconds(3));  // for the old leader to catch up
     EXPECT_TRUE(cluster.no_lease_ends_early()) << seed;
     EXPECT_TRUE(cluster.time_is_right()) << seed;
@@ -176,11 +172,11 @@ TEST(TimeReset, OutlastsTheLossOfItsLeaderAtAnyMoment) {
 TEST(TimeReset, SnapshotsKeepWhatItNeeds) {
   WrongClocks cluster(1, 1);
   const auto save_and_restart = [&] {
-    ASSERT_EQ(cluster.await([](node::Node& node) { return *node.save(); }), ok_reply);
+    ASSERT_EQ(cluster.save(1), ok_reply);
     const state::TimeResets before =
-        node::live_state(cluster.at(1).node->control())->settings().time_resets;
-    cluster.restart_all();
-    EXPECT_EQ(node::live_state(cluster.at(1).node->control())->settings().time_resets, before);
+        node::live_state(cluster.node(1).control())->settings().time_resets;
+    cluster.cycle_power();
+    EXPECT_EQ(node::live_state(cluster.node(1).control())->settings().time_resets, before);
   };
   cluster.lease("before", clock_error + seconds(600));
   cluster.step_clocks(clock_error);
@@ -200,7 +196,7 @@ std::unique_ptr<WrongClocks> cluster_amid_a_move() {
     for (int i = 0; i < 40; ++i) cluster->lease("lease" + std::to_string(i), seconds(300));
     cluster->step_clocks(Duration{} - clock_error);
     cluster->change({.count = 1});
-    EXPECT_TRUE(cluster->until([&] {
+    EXPECT_TRUE(cluster->run_until([&] {
       const auto health = cluster->health();
       return health->groups.size() == 4 && health->groups.back().slots > 0;
     }));

@@ -12,10 +12,9 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/data/cluster_settings.h"
-#include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/time_reset.h"
 
 namespace coterie::shard::testing {
@@ -23,61 +22,42 @@ namespace coterie::shard::testing {
 inline constexpr Duration clock_error = seconds(86'400);
 inline const std::string ok_reply = "+OK\r\n";
 
-class WrongClocks : public ShardedProcesses {
+class WrongClocks : public NodeCluster {
  public:
   WrongClocks(uint64_t count, uint64_t seed, uint64_t data_groups = 0)
-      : ShardedProcesses(count, seed), count_(count) {
-    if (data_groups == 0) return;
-    change({.count = data_groups});
-    EXPECT_TRUE(settles());
+      : NodeCluster(for_shards(count, seed)) {
+    EXPECT_TRUE(data_groups == 0 || settles_after({.count = data_groups}));
   }
 
-  int64_t right_ms() const {
-    return simulation.options().clock.start.ms + (simulation.now() - Instant{0}).ms();
-  }
+  int64_t right_ms() const { return right_time().ms; }
   void step_clocks(Duration by) {
     for (const NodeId id : simulation.nodes()) simulation.step_wall_clock(id, by);
     simulation.run_for(seconds(3));
   }
-  std::string run_subcommand(const std::vector<std::string_view>& words) {
-    return await([&](node::Node& node) {
-      return node.router().write({1}, *state::command_table().find(words), 0,
-                                 std::span(words).subspan(2), {});
-    });
-  }
-  static node::Ticket send_reset(node::Node& node) {
-    return node.router().write({1}, *state::command_by_number(state::ask_time_reset_number), 0, {},
-                               {});
-  }
-  std::string ask_for_reset() { return await(send_reset); }
+  std::string ask_for_reset() { return ask({numbered(state::ask_time_reset_number)}); }
   int64_t number(const std::vector<std::string>& words) {
-    const std::string reply = run(words);
+    const std::string reply = ask(words);
     EXPECT_TRUE(reply.starts_with(':')) << words[0] << ": " << reply;
     return std::atoll(reply.c_str() + 1);
   }
   // Whether every replica of every group has about the right time.
   bool time_is_right() {
-    for (uint64_t id = 1; id <= count_; ++id) {
+    for (uint64_t id = 1; id <= options.named.size(); ++id) {
       if (!simulation.running(NodeId(id))) continue;
-      if (std::abs(at(id).node->status().log_time.ms - right_ms()) > 15'000) return false;
+      if (std::abs(node(id).status().log_time.ms - right_ms()) > 15'000) return false;
     }
     return true;
   }
-  void restart_all() {
-    for (const NodeId id : simulation.nodes()) simulation.crash(id);
+  void cycle_power() {
+    crash_all();
     start_all();
-  }
-  void start_all() {
-    for (const NodeId id : simulation.nodes()) {
-      if (!simulation.running(id)) simulation.start(id);
-    }
-    EXPECT_TRUE(until([&] { return at(1).node->status().ready; }));
+    EXPECT_TRUE(becomes_ready(1));
   }
 
   // The check of leases: a key that was set for `span` of real time must be there until that is over.
   void lease(const std::string& key, Duration span) {
     const int64_t until_ms = right_ms() + span.ms();
-    EXPECT_EQ(run({"set", key, "owner", "px", std::to_string(span.ms())}), ok_reply);
+    EXPECT_EQ(ask({"set", key, "owner", "px", std::to_string(span.ms())}), ok_reply);
     leases_[key] = until_ms;
   }
   // The same for keys that get their end as a point in time. False: that is refused.
@@ -86,7 +66,7 @@ class WrongClocks : public ShardedProcesses {
     std::vector<std::string> words{"msetex", std::to_string(keys.size())};
     for (const std::string& key : keys) words.insert(words.end(), {key, "owner"});
     words.insert(words.end(), {"pxat", std::to_string(until_ms)});
-    if (run(words).starts_with("-ERR log time is ahead")) return false;
+    if (ask(words).starts_with("-ERR log time is ahead")) return false;
     for (const std::string& key : keys) leases_[key] = until_ms;
     return true;
   }
@@ -103,7 +83,6 @@ class WrongClocks : public ShardedProcesses {
   }
 
  private:
-  uint64_t count_;
   std::map<std::string, int64_t> leases_;  // by the right time
 };
 
@@ -119,11 +98,11 @@ inline ::testing::AssertionResult leases_survive_a_reset(uint64_t seed, uint64_t
 
   bool stops = false;
   std::function<void(uint64_t, size_t)> transact = [&](uint64_t id, size_t i) {
-    cluster.at(id).write(100 + i,
-                         {"mset", tags[i] + "x", "1", tags[(i + 1) % tags.size()] + "y", "2"},
-                         [&, id, i](const std::string& /*reply*/) {
-                           if (!stops) transact(id, i);
-                         });
+    cluster.at(id)->write(100 + i,
+                          {"mset", tags[i] + "x", "1", tags[(i + 1) % tags.size()] + "y", "2"},
+                          [&, id, i](const std::string& /*reply*/) {
+                            if (!stops) transact(id, i);
+                          });
   };
   for (size_t i = 0; i < tags.size() && data_groups > 0; ++i) {
     const uint64_t id = 1 + i % 3;
@@ -187,7 +166,7 @@ inline ::testing::AssertionResult leases_survive_clocks_that_are_behind(uint64_t
   cluster.lease("lease", seconds(3'600));
   cluster.step_clocks(Duration{} - clock_error);
   cluster.simulation.run_for(seconds(60));
-  if (cluster.at(1).node->status().log_time.ms > cluster.right_ms() - clock_error.ms() / 2)
+  if (cluster.node(1).status().log_time.ms > cluster.right_ms() - clock_error.ms() / 2)
     return ::testing::AssertionFailure() << "log time has not followed the clocks";
   cluster.step_clocks(clock_error);
   return cluster.no_lease_ends_early();
@@ -198,16 +177,16 @@ inline ::testing::AssertionResult tokens_rise_after_a_reset(uint64_t seed) {
   WrongClocks cluster(1, seed);
   const auto token = [&] { return cluster.number({"set", "lock", "owner", "token"}); };
   cluster.step_clocks(clock_error);
-  cluster.restart_all();
+  cluster.cycle_power();
   const int64_t during = token();
   cluster.step_clocks(Duration{} - clock_error);
   EXPECT_EQ(cluster.ask_for_reset(), ok_reply);
-  EXPECT_TRUE(cluster.until([&] { return cluster.time_is_right(); }));
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.time_is_right(); }));
   const int64_t after = token();
   if (after <= during) return ::testing::AssertionFailure() << "the reset has lowered the tokens";
   // A node cannot tell a restart from a loss, so every restart must skip all that it could have lost.
   cluster.simulation.run_for(seconds(1));
-  cluster.restart_all();
+  cluster.cycle_power();
   if (const int64_t skipped = token() - after; skipped < 1'000'000)
     return ::testing::AssertionFailure() << "a restart skips only " << skipped << " revisions";
   return ::testing::AssertionSuccess();

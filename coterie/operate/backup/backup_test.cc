@@ -56,8 +56,7 @@ TEST(Backups, CostOnlyWhatHasChanged) {
   const BackupReport second = *source.back_up(store);
   EXPECT_EQ(second.snapshots, 0u);
   EXPECT_LT(second.stored_bytes, 1'000u);
-  EXPECT_EQ(source.cluster.at(1)->node()->status().backups.last->ms / 100,
-            second.head.until_ms / 100);
+  EXPECT_EQ(source.cluster.control(1).status().backups.last->ms / 100, second.head.until_ms / 100);
 }
 
 TEST(Backups, ReportAGapWhenTheLogIsCompacted) {
@@ -268,8 +267,7 @@ Result<void> run_after(const std::function<void(SimulatedSource&, MemoryStore&)>
   source.stop_at = source.now() + seconds(120);
   source.cluster.simulation.after(seconds(1), [&] {
     change(source, store);
-    source.cluster.simulation.crash(NodeId(1));
-    source.cluster.simulation.start(NodeId(1));
+    source.cluster.restart(1);
   });
   Result<void> ended = Shipper(source, store, {}).run();
   EXPECT_EQ(ended.has_value(), source.stopping());
@@ -331,8 +329,8 @@ TEST(Backups, ShowWhereACommandStands) {
   SimulatedSource source(1);
   MemoryStore store;
   ASSERT_TRUE(source.back_up(store));
-  ASSERT_TRUE(source.cluster.ask(1, "del", {"a", "b"}));
-  ASSERT_TRUE(source.cluster.ask(1, "once", {"client", "1", "FlushAll"}));
+  ASSERT_NE(source.cluster.ask(1, {"del", "a", "b"}), NodeCluster::no_answer);
+  ASSERT_NE(source.cluster.ask(1, {"once", "client", "1", "FlushAll"}), NodeCluster::no_answer);
   const Index flushed = source.newest();
   ASSERT_TRUE(source.back_up(store));
   const auto found = [&](const std::vector<std::string>& words) {
@@ -383,7 +381,7 @@ TEST(Backups, BeginAgainWhenTheNodeWasShortOfMemory) {
   MemoryStore store;
   source.cluster.fill(1, 50);
   ASSERT_TRUE(source.back_up(store));
-  node::Replica& replica = *node::inspect(source.cluster.at(1)->node());
+  node::Replica& replica = *node::inspect(source.cluster.control(1));
   int retries = 0;
   BackupOptions options{.full = true};
   options.note = [&](const std::string& line) {

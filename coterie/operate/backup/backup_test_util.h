@@ -29,7 +29,7 @@ using ::testing::AssertionSuccess;
 // Virtual time passes while the backup waits for a reply.
 class SimulatedLink final : public Link {
  public:
-  SimulatedLink(node::testing::NodeCluster& cluster, uint64_t id, uint64_t reader)
+  SimulatedLink(NodeCluster& cluster, uint64_t id, uint64_t reader)
       : cluster_(cluster),
         id_(id),
         reader_(reader),
@@ -37,7 +37,7 @@ class SimulatedLink final : public Link {
   ~SimulatedLink() override {
     if (!is_open()) return;
     cluster_.simulation.poke(NodeId(id_), [&cluster = cluster_, id = id_, reader = reader_] {
-      cluster.at(id)->whole_node().end_backup(reader);
+      cluster.node(id).end_backup(reader);
     });
   }
 
@@ -55,7 +55,7 @@ class SimulatedLink final : public Link {
     const auto ticket = std::make_shared<node::Ticket>(0);
     const auto ask = [&cluster = cluster_, id = id_, reader = reader_, ticket,
                       words = requests_.front()] {
-      *ticket = submit(cluster.at(id)->whole_node(), reader, words);
+      *ticket = submit(cluster.node(id), reader, words);
     };
     requests_.pop_front();
     const auto ended = [&] { return !is_open() || cluster_.at(id_)->replies.contains(*ticket); };
@@ -84,7 +84,7 @@ class SimulatedLink final : public Link {
     return replica != nullptr && replica->raft().incarnation() == incarnation_;
   }
 
-  node::testing::NodeCluster& cluster_;
+  NodeCluster& cluster_;
   uint64_t id_, reader_, incarnation_;
   std::deque<std::vector<std::string>> requests_;
 };
@@ -124,11 +124,8 @@ class SimulatedSource final : public Source {
     options.request_timeout = seconds(1);
     options.after_apply = [this](const Entry& entry) { committed[entry.index] = entry; };
     if (adjust) adjust(cluster.options);
-    for (const NodeId id : cluster.simulation.nodes()) {  // again, with these options
-      cluster.simulation.wipe(id);
-      cluster.simulation.start(id);
-    }
-    EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    cluster.restart_all_empty();  // again, with these options
+    EXPECT_TRUE(cluster.becomes_whole());
     EXPECT_TRUE(cluster.set(1, "first", "value"));
     given = cluster.leader();
   }
@@ -185,7 +182,7 @@ class SimulatedSource final : public Source {
   }
 
   std::map<Index, Entry> committed;
-  node::testing::NodeCluster cluster;
+  NodeCluster cluster;
   Random chance;
   uint64_t given = 1;  // the node that the backup asks first
   Instant stop_at = Instant::never();

@@ -19,8 +19,7 @@ inline void keep_writing(SimulatedSource& source, Instant until) {
                                                                  {"set", key, value, "px", "700"},
                                                                  {"rpush", "list", key},
                                                                  {"del", key}};
-    const std::span<const std::string_view> words = commands[source.chance.below(commands.size())];
-    source.cluster.at(id)->node()->write(*state::find_command(words[0]), 0, words.subspan(1));
+    source.cluster.at(id)->write(commands[source.chance.below(commands.size())]);
   });
   source.cluster.simulation.after(milliseconds(15),
                                   [&source, until] { keep_writing(source, until); });
@@ -30,9 +29,7 @@ inline void keep_writing(SimulatedSource& source, Instant until) {
 inline void keep_failing(SimulatedSource& source, Instant until) {
   sim::Simulation& simulation = source.cluster.simulation;
   simulation.heal();
-  for (const NodeId id : simulation.nodes()) {
-    if (!simulation.running(id)) simulation.start(id);
-  }
+  source.cluster.start_all();
   if (source.now() >= until) return;
   const NodeId victim(1 + source.chance.below(source.nodes()));
   source.chance.chance(0.5) ? simulation.crash(victim) : simulation.partition({victim});
@@ -84,25 +81,21 @@ inline AssertionResult backups_under_faults_restore() {
 // A deposed leader's files hold entries that were never committed, in front of those that were.
 inline AssertionResult the_log_is_read_from_the_disk(const SimulatedSource::Adjust& adjust) {
   SimulatedSource source(3, 1, adjust);
-  node::testing::NodeCluster& cluster = source.cluster;
+  NodeCluster& cluster = source.cluster;
   MemoryStore store;
   const uint64_t old = source.given, other = old % 3 + 1;
   const Index first = source.back_up(store)->head.position.index;
   cluster.simulation.partition({NodeId(old)});
   for (int i = 0; i < 3; ++i) {
-    cluster.simulation.poke(NodeId(old), [&] {
-      const std::string_view args[] = {"lost"};
-      cluster.at(old)->node()->write(*state::find_command("incr"), 0, args);
-    });
+    cluster.post(old, {"incr", "lost"});
     source.wait(milliseconds(20));
   }
   source.wait(seconds(3));
   cluster.fill(other, 5);
   cluster.simulation.heal();
-  cluster.run_until([&] { return cluster.whole(); });
+  cluster.becomes_whole();
   const uint64_t leader = cluster.leader();
-  cluster.simulation.poke(NodeId(leader),
-                          [&] { cluster.at(leader)->node()->transfer_leadership(NodeId(old)); });
+  cluster.hand_over(leader, old);
   cluster.run_until([&] { return cluster.leader() == old; });
   cluster.fill(old, 40);
   EXPECT_TRUE(cluster.set(old, "large", std::string(20'000, 'l')));  // more than a piece
@@ -227,10 +220,7 @@ inline AssertionResult the_last_good_chain_stays() {
 inline AssertionResult a_restored_state_is_that_of_a_new_cluster() {
   SimulatedSource source(1);
   MemoryStore store;
-  source.cluster.simulation.poke(NodeId(1), [&] {
-    const std::string_view args[] = {"queue", "0"};
-    source.cluster.at(1)->node()->write(*state::find_command("blpop"), 0, args);
-  });
+  source.cluster.post(1, {"blpop", "queue", "0"});
   source.wait(milliseconds(100));
   const Chain chain = chain_of_three_segments(source, store);
   const state::State restored = replay(store, {&chain}, {}, {})->state;
@@ -289,10 +279,7 @@ inline AssertionResult the_log_is_shipped_during_removals() {
   source.stop_at = source.now() + seconds(40);
   for (int i = 0; i < 100; ++i) {
     source.cluster.simulation.after(milliseconds(400) * i, [&source] {
-      source.cluster.simulation.poke(NodeId(1), [&source] {
-        const std::string_view args[] = {"counter"};
-        source.cluster.at(1)->node()->write(*state::find_command("incr"), 0, args);
-      });
+      source.cluster.post(1, {"incr", "counter"});
     });
   }
   EXPECT_TRUE(Shipper(source, store, {.retain = seconds(2)}).run());

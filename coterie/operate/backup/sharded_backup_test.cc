@@ -44,7 +44,7 @@ class Bank {
     for (uint64_t i = 0; i < bank_accounts; ++i) {
       std::vector<std::string> words{"rpush", account_name(i)};
       words.resize(2 + coins_each, "coin");
-      EXPECT_EQ(source.run(words), fmt::format(":{}\r\n", coins_each));
+      EXPECT_EQ(source.ask(words), fmt::format(":{}\r\n", coins_each));
     }
   }
   void open() {
@@ -59,18 +59,18 @@ class Bank {
   void transfer(uint64_t node) {
     const std::string from = account_name(random_.below(bank_accounts));
     const std::string to = account_name(random_.below(bank_accounts));
-    source_.at(node).write(7, {"lmove", from, to, "left", "right"},
-                           [this, node](const auto& reply) {
-                             transfers += reply.starts_with("$4") ? 1 : 0;
-                             transfer(node);
-                           });
+    source_.at(node)->write(7, {"lmove", from, to, "left", "right"},
+                            [this, node](const auto& reply) {
+                              transfers += reply.starts_with("$4") ? 1 : 0;
+                              transfer(node);
+                            });
   }
   void count() {
-    source_.at(2).write(8, {"once", "teller", std::to_string(counted + 1), "rpush", "count", "x"},
-                        [this](const std::string& reply) {
-                          counted += reply.starts_with(":") ? 1 : 0;
-                          count();
-                        });
+    source_.at(2)->write(8, {"once", "teller", std::to_string(counted + 1), "rpush", "count", "x"},
+                         [this](const std::string& reply) {
+                           counted += reply.starts_with(":") ? 1 : 0;
+                           count();
+                         });
   }
 
   ShardedSource& source_;
@@ -115,7 +115,7 @@ void back_up_while_coins_and_slots_move(uint64_t seed) {
   EXPECT_GT(while_moving, 3u);
   EXPECT_GT(bank.transfers, 60u);
   source.wait(milliseconds(100));
-  for (uint64_t node = 1; node <= 4; ++node) EXPECT_EQ(source.at(node).node->frozen_copies(), 0u);
+  for (uint64_t node = 1; node <= 4; ++node) EXPECT_EQ(source.node(node).frozen_copies(), 0u);
 }
 
 // Not every seed has a backup between the two halves of a ONCE.
@@ -127,7 +127,7 @@ class ShardedBackupFails : public ::testing::Test {
  protected:
   // Group 2 + i has its only copy on node 1 + i.
   void SetUp() override {
-    for (int i = 0; i < 60; ++i) source.run({"set", std::to_string(i), std::string(300, 'v')});
+    for (int i = 0; i < 60; ++i) source.ask({"set", std::to_string(i), std::string(300, 'v')});
     source.change({.count = 3, .copies = 1});
     ASSERT_TRUE(source.settles());
     ASSERT_EQ(source.health()->groups.back().record.members, std::vector{NodeId(3)});
@@ -144,7 +144,7 @@ TEST_F(ShardedBackupFails, WithoutAGroupAndHoldsNobodyUp) {
   EXPECT_THAT(restored.error().message, HasSubstr("group 4 has no leader"));
   EXPECT_EQ(restored.error().fault, Fault::timed_out);
   EXPECT_TRUE(read_chains(store)->empty());
-  EXPECT_EQ(source.run({"set", "b", "in group 2"}), "+OK\r\n");
+  EXPECT_EQ(source.ask({"set", "b", "in group 2"}), "+OK\r\n");
 }
 
 TEST_F(ShardedBackupFails, WhenAHolderRestartsAndWorksTheNextTime) {
@@ -165,7 +165,7 @@ TEST_F(ShardedBackupFails, WhenAHolderRestartsAndWorksTheNextTime) {
 
 TEST_F(ShardedBackupFails, NotBecauseOfAnElectionAfterItsPoint) {
   ASSERT_TRUE(back_up_and_load(source, store));
-  ASSERT_EQ(source.run({"mset", "a", "1", "b", "1", "c", "1"}), "+OK\r\n");
+  ASSERT_EQ(source.ask({"mset", "a", "1", "b", "1", "c", "1"}), "+OK\r\n");
   source.before_group_log = [this] {
     source.simulation.crash(NodeId(3));
     source.simulation.run_for(milliseconds(50));
@@ -179,15 +179,16 @@ TEST_F(ShardedBackupFails, NotBecauseOfAnElectionAfterItsPoint) {
 }
 
 TEST_F(ShardedBackupFails, AndTheCopiesOfADeadReaderAreDropped) {
-  ASSERT_THAT(source.await([](auto& node) {
-    return node.read_backup(99, {node::BackupRequest::Kind::snapshot});
-  }),
+  ASSERT_THAT(source.ask(1,
+                         [](auto& node) {
+                           return node.read_backup(99, {node::BackupRequest::Kind::snapshot});
+                         }),
               HasSubstr(std::string(node::groups_magic)));
   source.wait(seconds(40));
-  EXPECT_EQ(source.at(3).node->frozen_copies(), 1u) << "while its reader may still ask";
+  EXPECT_EQ(source.node(3).frozen_copies(), 1u) << "while its reader may still ask";
   source.simulation.crash(NodeId(1));
   source.wait(seconds(31));
-  EXPECT_EQ(source.at(3).node->frozen_copies(), 0u);
+  EXPECT_EQ(source.node(3).frozen_copies(), 0u);
 }
 
 TEST_F(ShardedBackupFails, ToLoadIfAPieceIsMissingOrChanged) {
@@ -227,12 +228,12 @@ TEST_F(ShardedBackupFails, ToTakeAPointWithoutAGroupButLocksNoOther) {
   source.simulation.crash(NodeId(3));
   bool was_locked = false;
   std::function<void()> look = [&] {
-    was_locked |= node::live_state(source.at(1).node->control())->data().shard->locks.holds_any();
+    was_locked |= node::live_state(source.node(1).control())->data().shard->locks.holds_any();
     source.simulation.after(milliseconds(5), look);
   };
   source.wait(seconds(2));
   look();
-  EXPECT_EQ(source.run({"set", "b", "in group 2"}), "+OK\r\n");
+  EXPECT_EQ(source.ask({"set", "b", "in group 2"}), "+OK\r\n");
   EXPECT_FALSE(shipper.round());
   EXPECT_FALSE(shipper.round());
   EXPECT_FALSE(was_locked);
@@ -247,12 +248,12 @@ TEST_F(ShardedBackupFails, ToTakeAPointWithoutAGroupButLocksNoOther) {
 // The tag {a} is in the lost group, so a transaction that has locked {b} stays in doubt.
 TEST_F(ShardedBackupFails, ButCanLeaveOutALostGroup) {
   ASSERT_TRUE(Shipper(source, store, {.fast = true}).round());
-  source.run({"set", "{b}", "kept"});
+  source.ask({"set", "{b}", "kept"});
   source.simulation.poke(NodeId(3), [&] {
-    source.at(3).write(5, {"rename", "{b}", "{a}"}, [](const auto&) {});
+    source.at(3)->write(5, {"rename", "{b}", "{a}"}, [](const auto&) {});
   });
-  ASSERT_TRUE(source.until([&] {
-    return node::live_state(source.at(1).node->groups().find(GroupId(2)))
+  ASSERT_TRUE(source.run_until([&] {
+    return node::live_state(source.node(1).groups().find(GroupId(2)))
         ->data()
         .shard->locks.holds_any();
   }));
@@ -340,7 +341,7 @@ TEST_F(ShardedChain, APointDelaysAWriteByAFewCommits) {
   rounds(1);
   std::vector<Duration> times;
   std::function<void()> write = [&] {
-    source.at(2).write(9, {"incr", "n"}, [&, began = source.now()](const std::string& /*reply*/) {
+    source.at(2)->write(9, {"incr", "n"}, [&, began = source.now()](const std::string& /*reply*/) {
       times.push_back(source.now() - began);
       write();
     });
@@ -359,11 +360,11 @@ TEST_F(ShardedChain, FindsAMistakeAndNamesDamage) {
   rounds(14);
   EXPECT_LT(read_chains(store)->back().group_segments[GroupId(2)].size(), 7u)
       << "points lock no idle group";
-  source.run({"set", "{a}", "1"});
+  source.ask({"set", "{a}", "1"});
   rounds(1);
   const Index before = shipper.report().head.position.index;
   source.wait(milliseconds(100));
-  source.run({"del", "{a}", account_name(0), "{b}"});
+  source.ask({"del", "{a}", account_name(0), "{b}"});
   rounds(1);
   const Result<Findings> findings = find_command(store, *read_chains(store), {"del", "{a}"}, {});
   ASSERT_EQ(findings->count, 1u);
@@ -415,7 +416,7 @@ TEST(ShardedBackupUnderPressure, BeginsAgain) {
   ShardedSource source(1, 1);
   source.change({.count = 2});
   ASSERT_TRUE(source.settles());
-  node::Replica& replica = *node::inspect(source.at(1).node->control());
+  node::Replica& replica = *node::inspect(source.node(1).control());
   replica.set_pressure(node::MemoryPressure::critical);
   std::string notes;
   BackupOptions options{.fast = true};

@@ -8,14 +8,15 @@
 #include <vector>
 
 #include "coterie/operate/backup/shipper.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/state/commands/admin/backup_times.h"
 
 namespace coterie::backup::testing {
 
-class ShardedSource final : public shard::testing::ShardedProcesses, public Source {
+class ShardedSource final : public NodeCluster, public Source {
  public:
-  using ShardedProcesses::ShardedProcesses;
+  ShardedSource(uint64_t nodes, uint64_t seed, const AdjustOptions& limits = {})
+      : NodeCluster(for_shards(nodes, seed, limits)) {}
 
   std::vector<client::RedisUrl> urls() override { return {client::RedisUrl()}; }
   Result<std::unique_ptr<Link>> connect(const client::RedisUrl& /*node*/) override {
@@ -38,9 +39,8 @@ class ShardedSource final : public shard::testing::ShardedProcesses, public Sour
    public:
     Connection(ShardedSource& source, uint64_t reader) : source_(source), reader_(reader) {}
     ~Connection() override {
-      source_.simulation.poke(NodeId(1), [&source = source_, reader = reader_] {
-        source.at(1).node->end_backup(reader);
-      });
+      source_.simulation.poke(
+          NodeId(1), [&source = source_, reader = reader_] { source.node(1).end_backup(reader); });
     }
     Result<void> send(std::span<const std::string_view> words) override {
       requests_.emplace_back(words.begin() + 2, words.end());
@@ -57,7 +57,7 @@ class ShardedSource final : public shard::testing::ShardedProcesses, public Sour
       if (words[0] == "GROUPLOG" && source_.before_group_log)
         std::exchange(source_.before_group_log, nullptr)();
       resp::ReplyParser parser;
-      parser.feed(source_.await([&](node::Node& node) {
+      parser.feed(source_.ask(1, [&](node::Node& node) {
         if (words[0] == "LOG")
           return node.read_backup(reader_, {log, Index(std::stoull(words[1]))});
         if (words[0] == "POINT")

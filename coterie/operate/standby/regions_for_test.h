@@ -29,7 +29,7 @@ inline resp::Value value_of(std::string_view reply) {
 // Its links lose replies, and cannot be opened while it is cut off.
 class Region final : public backup::Source {
  public:
-  Region(uint64_t seed, uint64_t groups) : cluster(3, seed, nullptr, small_logs), chance(seed) {
+  Region(uint64_t seed, uint64_t groups) : cluster(3, seed, small_logs), chance(seed) {
     run({"flushall"});
     if (groups > 0) reshard(groups);
     EXPECT_TRUE(groups == 0 || cluster.settles());
@@ -51,7 +51,7 @@ class Region final : public backup::Source {
 
   void reshard(uint64_t groups) { cluster.change({.count = groups}); }
   resp::Value send(const state::CommandDefinition& command, const Words& args, uint8_t db = 0) {
-    return value_of(cluster.await([&](node::Node& node) {
+    return value_of(cluster.ask(1, [&](node::Node& node) {
       return node.router().write({1}, command, db,
                                  std::vector<std::string_view>(args.begin(), args.end()), {});
     }));
@@ -152,7 +152,7 @@ class PairWriter {
   explicit PairWriter(Region& region) : region_(region) { write(); }
   void stop() {
     stops_ = true;
-    region_.cluster.until([this] { return has_stopped_; });
+    region_.cluster.run_until([this] { return has_stopped_; });
   }
   int64_t acknowledged = 0, refused = 0;
 
@@ -162,12 +162,12 @@ class PairWriter {
     sim::Simulation& simulation = region_.cluster.simulation;
     const std::string next = std::to_string(acknowledged + 1);
     simulation.poke(NodeId(1), [this, &simulation, next] {
-      region_.cluster.at(1).write(7, {"mset", "{a}", next, "{b}", next},
-                                  [this, &simulation](const std::string& reply) {
-                                    acknowledged += reply == "+OK\r\n" ? 1 : 0;
-                                    refused += reply.starts_with("-READONLY") ? 1 : 0;
-                                    simulation.after(milliseconds(2), [this] { write(); });
-                                  });
+      region_.cluster.at(1)->write(7, {"mset", "{a}", next, "{b}", next},
+                                   [this, &simulation](const std::string& reply) {
+                                     acknowledged += reply == "+OK\r\n" ? 1 : 0;
+                                     refused += reply.starts_with("-READONLY") ? 1 : 0;
+                                     simulation.after(milliseconds(2), [this] { write(); });
+                                   });
     });
   }
 

@@ -175,8 +175,8 @@ TEST_P(Standby, APlannedSwitchLosesNothingInEitherDirection) {
   for (const auto& [from, to] : {std::pair(&east, &west), std::pair(&west, &east)}) {
     std::string blocked;
     from->cluster.simulation.poke(NodeId(1), [&, from = from] {
-      from->cluster.at(1).write(8, {"blpop", "queue", "0"},
-                                [&](const std::string& reply) { blocked = reply; });
+      from->cluster.at(1)->write(8, {"blpop", "queue", "0"},
+                                 [&](const std::string& reply) { blocked = reply; });
     });
     PairWriter writer(*from);
     from->wait(milliseconds(200));

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/test_paths.h"
+#include "coterie/base/text/escaping.h"
 #include "coterie/server/encryption/cryptography.h"
 #include "coterie/server/log/log_test_util.h"
 #include "coterie/server/log/recover_files.h"
@@ -48,19 +49,13 @@ void forge(std::string& bytes, size_t offset) {
   for (const char byte : {'\xf1', '\x76', '\xec', '\x05', '\x01'}) bytes[offset++] ^= byte;
 }
 
-std::string as_hex(std::string_view bytes) {
-  std::string text;
-  for (const char byte : bytes) text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return text;
-}
-
 // Test case 14 of McGrew and Viega, "The Galois/Counter Mode of Operation", 2005.
 TEST(Cipher, IsAes256Gcm) {
   const auto cipher = encryption::openssl_cryptography().cipher(key_of(0));
   std::string text(16, '\0'), tag(tag_bytes, '\0');
   cipher->encrypt({}, {}, text, tag.data());
-  EXPECT_EQ(as_hex(text), "cea7403d4d606b6e074ec5d3baf39d18");
-  EXPECT_EQ(as_hex(tag), "d0d1c8a799996bf0265b98b5d48ab919");
+  EXPECT_EQ(in_hex(text), "cea7403d4d606b6e074ec5d3baf39d18");
+  EXPECT_EQ(in_hex(tag), "d0d1c8a799996bf0265b98b5d48ab919");
   std::string copy = text;
   EXPECT_FALSE(cipher->decrypt({}, "other", copy, tag.data()));
   EXPECT_TRUE(cipher->decrypt({}, {}, text, tag.data()));
@@ -272,7 +267,7 @@ std::string documented_hex(const std::string& title) {
 }
 
 std::string hex_without_padding(std::string_view bytes) {
-  return as_hex(bytes.substr(0, bytes.find_last_not_of('\0') + 1));
+  return in_hex(bytes.substr(0, bytes.find_last_not_of('\0') + 1));
 }
 
 TEST(EncryptedFormat, SegmentsAreAsDocumented) {
@@ -295,7 +290,7 @@ TEST(EncryptedFormat, SnapshotsAreAsDocumented) {
   writer.append(Payload::copy_of("hello"));
   writer.finish([](const Result<SnapshotFile>&) {});
   disk.run_completions();
-  EXPECT_EQ(documented_hex("snapshot"), as_hex(disk.content(snapshot_name(Index(7)))));
+  EXPECT_EQ(documented_hex("snapshot"), in_hex(disk.content(snapshot_name(Index(7)))));
 }
 
 }  // namespace

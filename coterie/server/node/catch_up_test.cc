@@ -5,9 +5,8 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/raft/lone_machine.h"
-#include "coterie/server/state/all_commands.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -25,11 +24,8 @@ class Returning : public ::testing::Test {
     cluster.options.replica.memory_log_bytes = memory_bytes;
     cluster.options.replica.raft.snapshot_chunk_bytes = 16u << 10;
     cluster.options.replica.request_timeout = seconds(1);
-    for (uint64_t id = 1; id <= 3; ++id) {
-      cluster.simulation.crash(NodeId(id));
-      cluster.simulation.start(NodeId(id));
-    }
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    cluster.restart_all();
+    ASSERT_TRUE(cluster.becomes_whole());
     leader = cluster.leader();
     follower = leader % 3 + 1;
     cluster.simulation.crash(NodeId(follower));
@@ -52,12 +48,7 @@ class Returning : public ::testing::Test {
         at_most);
   }
   void send(uint64_t number) {
-    cluster.simulation.poke(NodeId(leader), [this, number] {
-      const std::string key = std::to_string(number);
-      const std::string value(value_bytes, 'x');
-      const std::string_view args[] = {key, value};
-      cluster.at(leader)->node()->write(*state::find_command("set"), 0, args);
-    });
+    cluster.post(leader, {"set", std::to_string(number), std::string(value_bytes, 'x')});
   }
   void TearDown() override {
     EXPECT_LE(log_bytes_most, memory_bytes);
@@ -65,11 +56,6 @@ class Returning : public ::testing::Test {
   }
   const raft::Raft& machine() { return cluster.replica(leader)->raft(); }
   const raft::Progress& progress() { return machine().progress().at(NodeId(follower)); }
-  int64_t lines_with(std::string_view text) {
-    return std::ranges::count_if(cluster.simulation.log_lines(), [&](const sim::LogLine& line) {
-      return line.text.find(text) != std::string::npos;
-    });
-  }
 
   NodeCluster cluster{3};
   uint64_t leader = 0, follower = 0;
@@ -79,23 +65,23 @@ class Returning : public ::testing::Test {
 
 TEST_F(Returning, AFollowerCatchesUpWhateverTheLoad) {
   start_follower(1u << 20);
-  ASSERT_TRUE(
-      write_until([&] { return lines_with("has installed the snapshot") > 0; }, seconds(2)));
+  ASSERT_TRUE(write_until([&] { return cluster.lines_with("has installed the snapshot") > 0; },
+                          seconds(2)));
   const uint64_t sent_before = sent;
   ASSERT_TRUE(write_until([&] { return sent > sent_before + 4 * keys; }));
-  EXPECT_EQ(lines_with("has installed the snapshot"), 1);
+  EXPECT_EQ(cluster.lines_with("has installed the snapshot"), 1);
   EXPECT_FALSE(progress().snapshotting);
   EXPECT_GE(progress().match.next(), machine().first_stored());
-  EXPECT_EQ(lines_with("writes are slowed"), 1);
-  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  EXPECT_EQ(cluster.lines_with("writes are slowed"), 1);
+  EXPECT_TRUE(cluster.becomes_whole());
 }
 
 // Each chunk takes longer than a leader usually waits for its answer, and writes wait for longer
 // than their time limit.
 TEST_F(Returning, ASlowLinkIsNotFilledWithRepeatedChunks) {
   start_follower(64u << 10);
-  EXPECT_TRUE(
-      write_until([&] { return lines_with("has installed the snapshot") > 0; }, seconds(12)));
+  EXPECT_TRUE(write_until([&] { return cluster.lines_with("has installed the snapshot") > 0; },
+                          seconds(12)));
 }
 
 TEST_F(Returning, AFollowerWithoutProgressDoesNotStopTheWriters) {

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -12,7 +12,7 @@ namespace {
 class Growing : public ::testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    ASSERT_TRUE(cluster.becomes_whole());
     leader = cluster.leader();
     follower = leader % 3 + 1;
   }
@@ -32,10 +32,9 @@ class Growing : public ::testing::Test {
   }
   bool follower_returns() {
     cluster.simulation.start(NodeId(follower));
-    return cluster.run_until([&] { return cluster.whole(); });
+    return cluster.becomes_whole();
   }
   uint64_t made() { return cluster.replica(leader)->save_status().made; }
-  const raft::Raft& machine(uint64_t node) { return cluster.replica(node)->raft(); }
 
   NodeCluster cluster{3};
   uint64_t leader = 0, follower = 0;
@@ -50,8 +49,8 @@ TEST_F(Growing, EachDoublingOfTheDataCostsAsManySnapshots) {
     EXPECT_GE(made() - before, 1u);
     EXPECT_LE(made() - before, 3u);
     cluster.simulation.run_for(seconds(1));
-    EXPECT_LE(machine(leader).log_bytes(), 2 * cluster.options.replica.keep_log_bytes);
-    EXPECT_LT(machine(follower).log_bytes(), 2 * cluster.options.replica.keep_log_bytes);
+    EXPECT_LE(cluster.machine(leader).log_bytes(), 2 * cluster.options.replica.keep_log_bytes);
+    EXPECT_LT(cluster.machine(follower).log_bytes(), 2 * cluster.options.replica.keep_log_bytes);
   }
 }
 
@@ -101,7 +100,7 @@ TEST_F(Growing, DataThatShrinkShortenTheLog) {
   const uint64_t before = made();
   add_keys(40);
   ASSERT_EQ(made(), before);
-  ASSERT_TRUE(cluster.ask(leader, "flushall", {}));
+  ASSERT_NE(cluster.ask(leader, {"flushall"}), NodeCluster::no_answer);
   EXPECT_TRUE(cluster.run_until([&] { return made() > before; }));
 }
 
@@ -110,7 +109,7 @@ TEST_F(Growing, AFollowerNeedsNoSnapshotWhileTheDiskHasItsEntries) {
   const uint64_t before = made();
   stop_follower();
   add_keys(60);
-  EXPECT_LE(machine(leader).log_bytes(), 2 * cluster.options.replica.keep_log_bytes);
+  EXPECT_LE(cluster.machine(leader).log_bytes(), 2 * cluster.options.replica.keep_log_bytes);
   ASSERT_TRUE(follower_returns());
   EXPECT_EQ(made(), before);
 }
@@ -122,7 +121,7 @@ TEST_F(Growing, AFollowerThatMissedMuchGetsTheLastSnapshotAndTheLog) {
   add_keys(60);
   ASSERT_TRUE(follower_returns());
   EXPECT_EQ(made(), before);
-  EXPECT_EQ(machine(follower).snapshot(), machine(leader).snapshot());
+  EXPECT_EQ(cluster.machine(follower).snapshot(), cluster.machine(leader).snapshot());
 }
 
 // Its successor does not know how far its log goes.
@@ -130,15 +129,15 @@ TEST_F(Growing, ALeaderThatRestartsNeedsNoSnapshot) {
   grow_to_a_large_snapshot();
   // Each node makes its snapshots at its own times. Both successors must have dropped entries since.
   const auto has_dropped = [&](uint64_t node) {
-    return machine(node).first_index() > machine(node).snapshot().index.next();
+    return cluster.machine(node).first_index() > cluster.machine(node).snapshot().index.next();
   };
   while (keys < 1'000 && !(has_dropped(follower) && has_dropped(6 - leader - follower)))
     add_keys(1);
   follower = leader;
   stop_follower();
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  ASSERT_TRUE(cluster.elects());
   leader = cluster.leader();
-  ASSERT_GT(machine(leader).first_index(), machine(leader).snapshot().index.next());
+  ASSERT_GT(cluster.machine(leader).first_index(), cluster.machine(leader).snapshot().index.next());
   const uint64_t before = made();
   add_keys(5);
   ASSERT_TRUE(follower_returns());

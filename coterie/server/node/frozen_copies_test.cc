@@ -2,9 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/log/snapshot_format.h"
-#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/changes/view_figures.h"
 #include "coterie/server/state/data/search_copies.h"
 #include "coterie/server/state/data/state_data.h"
@@ -59,52 +58,33 @@ class ShortOfMemory : public ::testing::Test {
     cluster.options.log.segment_bytes = 1u << 20;
     cluster.options.replica.snapshot_log_bytes = 1u << 30;
     cluster.options.replica.request_timeout = seconds(2);
-    for (const NodeId id : cluster.simulation.nodes()) {
-      cluster.simulation.wipe(id);
-      cluster.simulation.start(id);
-    }
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    cluster.restart_all_empty();
+    ASSERT_TRUE(cluster.becomes_whole());
     leader = cluster.leader();
     follower = leader % 3 + 1;
     for (uint64_t i = 0; i < keys; ++i)
       ASSERT_TRUE(cluster.set(leader, "key" + std::to_string(i), std::string(100'000, 'o')));
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
+    ASSERT_TRUE(cluster.comes_to_agree());
   }
 
-  ControlGroup& node(uint64_t id) { return *cluster.at(id)->node(); }
   const state::State& state_of(uint64_t id) { return cluster.replica(id)->state(); }
   bool is_frozen(uint64_t id) {
     return cluster.replica(id)->snapshotter().files().holds_frozen_state();
   }
-  Ticket submit(uint64_t id, const std::function<Ticket()>& ask) {
-    std::optional<Ticket> ticket;
-    cluster.simulation.poke(NodeId(id), [&] { ticket = ask(); });
-    EXPECT_TRUE(cluster.run_until([&] { return ticket.has_value(); }));
-    return ticket.value_or(0);
-  }
-  std::string reply_to(uint64_t id, Ticket ticket) {
-    cluster.run_until([&] { return cluster.at(id)->replies.contains(ticket); });
-    return cluster.at(id)->replies[ticket];
-  }
   void press(uint64_t id, MemoryPressure pressure) {
-    submit(id, [&] { return inspect(node(id))->set_pressure(pressure), Ticket(); });
+    cluster.send(
+        id, [=](Node& node) { return inspect(node.control())->set_pressure(pressure), Ticket(); });
   }
-  Ticket save(uint64_t id) {
-    return submit(id, [&] { return *node(id).save(); });
-  }
-  Ticket ask_length(uint64_t id, bool stale) {
-    const std::string_view key = "key0";
-    return submit(id, [&] {
-      return node(id).read(*state::find_command("strlen"), 0, {&key, 1}, stale);
-    });
+  NodeCluster::Answer begin_to_save(uint64_t id) {
+    return cluster.send(id, [](Node& node) { return *node.save(); });
   }
   // The follower misses some writes, which are then only in the leader's snapshot.
   void return_follower() {
-    ASSERT_EQ(reply_to(follower, save(follower)), "+OK\r\n");
+    ASSERT_EQ(cluster.save(follower), "+OK\r\n");
     cluster.simulation.crash(NodeId(follower));
     cluster.simulation.run_for(seconds(3));
     cluster.fill(leader, 10);
-    ASSERT_EQ(reply_to(leader, save(leader)), "+OK\r\n");
+    ASSERT_EQ(cluster.save(leader), "+OK\r\n");
     cluster.simulation.start(NodeId(follower));
   }
   bool begins_to_load() {
@@ -118,12 +98,13 @@ class ShortOfMemory : public ::testing::Test {
 // A string is overwritten in place only if no copy refers to it.
 TEST_F(ShortOfMemory, ASnapshotLetsGoOfWhatItHasWritten) {
   cluster.disk(leader).stall(".snap.tmp");
-  save(leader);
+  begin_to_save(leader);
   cluster.simulation.run_for(milliseconds(100));
   ASSERT_TRUE(is_frozen(leader));
   const auto stays_in_place = [&](uint64_t rank) {
     const state::Record* before = state_of(leader).data().keyspace.at_rank(0, rank);
-    EXPECT_TRUE(cluster.ask(leader, "setrange", {std::string(before->key()), "0", "n"}));
+    EXPECT_NE(cluster.ask(leader, {"setrange", std::string(before->key()), "0", "n"}),
+              NodeCluster::no_answer);
     return state_of(leader).data().keyspace.at_rank(0, rank) == before;
   };
   EXPECT_TRUE(stays_in_place(0));
@@ -143,48 +124,47 @@ TEST_F(ShortOfMemory, TheCopiesOfSearchesAreDropped) {
 TEST_F(ShortOfMemory, WritesWaitForTheSnapshotButNotForThePressureToEnd) {
   press(leader, MemoryPressure::critical);
   cluster.fill(leader, 1);
-  const Ticket saved = save(leader);
+  const auto saved = begin_to_save(leader);
   ASSERT_TRUE(is_frozen(leader));
   cluster.fill(leader, 1);
   EXPECT_FALSE(is_frozen(leader));
-  EXPECT_EQ(reply_to(leader, saved), "+OK\r\n");
+  EXPECT_EQ(cluster.await(saved), "+OK\r\n");
 }
 
 TEST_F(ShortOfMemory, ASnapshotOnAStalledDiskIsGivenUpWithoutAnElection) {
   const Term term = cluster.replica(leader)->raft().term();
   press(leader, MemoryPressure::critical);
   cluster.disk(leader).stall(".snap.tmp");
-  const Ticket saved = save(leader);
+  const auto saved = begin_to_save(leader);
   int writes = 0;
   for (; is_frozen(leader) && writes < 20; ++writes) cluster.fill(follower, 1);
   EXPECT_FALSE(is_frozen(leader));
   EXPECT_GE(writes, 3);
   cluster.simulation.resume_disk(NodeId(leader));
-  EXPECT_THAT(reply_to(leader, saved), ::testing::HasSubstr("memory is short"));
+  EXPECT_THAT(cluster.await(saved), ::testing::HasSubstr("memory is short"));
   EXPECT_EQ(cluster.replica(leader)->raft().term(), term);
 }
 
 TEST_F(ShortOfMemory, ASnapshotOnAFullDiskHoldsNothingUp) {
   press(leader, MemoryPressure::critical);
   cluster.disk(leader).set_capacity(cluster.disk(leader).used_bytes() + (3u << 20));
-  EXPECT_THAT(reply_to(leader, save(leader)), ::testing::HasSubstr("not written"));
-  EXPECT_TRUE(inspect(node(leader))->frozen_copies().pace().allows_entry());
-  EXPECT_EQ(cluster.ask(leader, "del", {"key0"}), ":1\r\n");
+  EXPECT_THAT(cluster.save(leader), ::testing::HasSubstr("not written"));
+  EXPECT_TRUE(inspect(cluster.control(leader))->frozen_copies().pace().allows_entry());
+  EXPECT_EQ(cluster.ask(leader, {"del", "key0"}), ":1\r\n");
 }
 
 TEST_F(ShortOfMemory, AViewIsDroppedOnceItKeepsOldValues) {
-  const auto& open = *state::find_subcommand(*state::find_command("view"), "open");
-  reply_to(leader, submit(leader, [&] { return node(leader).write(open, 0, {}); }));
+  cluster.ask(leader, {"view", "open"});
   press(leader, MemoryPressure::critical);
   EXPECT_EQ(state::view_figures(state_of(leader).data()).copies, 1u);
   cluster.fill(leader, 1);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
+  ASSERT_TRUE(cluster.comes_to_agree());
   EXPECT_EQ(state::view_figures(state_of(leader).data()).lost, 1u);
   EXPECT_EQ(state::view_figures(state_of(follower).data()).copies, 1u);
 }
 
 TEST_F(ShortOfMemory, DigestsArePostponed) {
-  StateChecks& checks = inspect(node(leader))->state_checks();
+  StateChecks& checks = inspect(cluster.control(leader))->state_checks();
   checks.applied(state_of(leader), 0);  // all parts are due
   press(leader, MemoryPressure::high);
   EXPECT_FALSE(checks.idle());
@@ -197,26 +177,25 @@ TEST_F(ShortOfMemory, NobodySeesTheStateWhileASnapshotIsLoaded) {
   ASSERT_TRUE(begins_to_load());
   cluster.disk(follower).stall(".snap");
   EXPECT_EQ(state_of(follower).data().keyspace.find(0, state::KeyPlace("key0"), 0), nullptr);
-  EXPECT_THAT(reply_to(follower, ask_length(follower, true)),
+  EXPECT_THAT(cluster.read(follower, {"strlen", "key0"}, true),
               ::testing::HasSubstr(loading_snapshot_error));
-  const Ticket linearizable = ask_length(follower, false);
+  const auto linearizable = cluster.send(follower, {"strlen", "key0"});
   cluster.simulation.run_for(seconds(1));
-  const NodeStatus status = node(follower).status();
+  const NodeStatus status = cluster.control(follower).status();
   EXPECT_TRUE(status.loads_snapshot && !status.ready);
   EXPECT_EQ(status.keys, keys);
   cluster.simulation.resume_disk(NodeId(follower));
-  EXPECT_EQ(reply_to(follower, linearizable), ":2000\r\n");
-  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  EXPECT_EQ(cluster.await(linearizable), ":2000\r\n");
+  EXPECT_TRUE(cluster.becomes_whole());
 }
 
 TEST_F(ShortOfMemory, ALossOfPowerWhileLoadingLosesNothing) {
   return_follower();
   ASSERT_TRUE(begins_to_load());
-  cluster.simulation.crash(NodeId(follower), {.kind = sim::CrashKind::power});
-  cluster.simulation.start(NodeId(follower));
+  cluster.restart(follower, {.kind = sim::CrashKind::power});
   EXPECT_EQ(state_of(follower).applied(), cluster.replica(leader)->raft().snapshot().index);
   EXPECT_FALSE(cluster.replica(follower)->raft().hard_state().damaged);
-  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  EXPECT_TRUE(cluster.becomes_whole());
 }
 
 TEST_F(ShortOfMemory, AFileThatCannotBeReadBackStopsTheNodeUntilItsNextStart) {
@@ -224,11 +203,9 @@ TEST_F(ShortOfMemory, AFileThatCannotBeReadBackStopsTheNodeUntilItsNextStart) {
   ASSERT_TRUE(begins_to_load());
   const Index index = cluster.replica(leader)->raft().snapshot().index;
   cluster.disk(follower).flip_bit(store::snapshot_name(index), 3'000'000, 1);
-  ASSERT_TRUE(cluster.run_until([&] { return !cluster.simulation.running(NodeId(follower)); }));
-  EXPECT_THAT(*cluster.simulation.stop_reason(NodeId(follower)),
-              ::testing::HasSubstr("cannot be loaded"));
+  ASSERT_THAT(cluster.await_stop(follower), ::testing::HasSubstr("cannot be loaded"));
   cluster.simulation.start(NodeId(follower));
-  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  EXPECT_TRUE(cluster.becomes_whole());
 }
 
 TEST_F(ShortOfMemory, ASnapshotIsCheckedWithoutBeingLoaded) {

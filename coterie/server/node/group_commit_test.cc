@@ -3,8 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
-#include "coterie/server/state/all_commands.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::node {
 namespace {
@@ -76,17 +75,14 @@ TEST_F(GroupCommitTest, RemembersOnlySoManyBatches) {
 
 // In virtual time.
 TEST(BusyLeader, TellsFollowersAtOnceOnlyWhatTheirClientsWaitFor) {
-  testing::NodeCluster cluster(3);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  NodeCluster cluster(3);
+  ASSERT_TRUE(cluster.becomes_whole());
   const uint64_t leader = cluster.leader(), follower = leader % 3 + 1;
-  const std::vector<std::string_view> pop = {"queue", "0"};
-  cluster.simulation.poke(NodeId(follower), [&] {
-    cluster.at(follower)->node()->write(*state::find_command("blpop"), 0, pop);
-  });
+  cluster.post(follower, {"blpop", "queue", "0"});
   const auto lag_of = [&](const std::string& command, const std::string& key) {
     cluster.simulation.run_for(milliseconds(130));
     EXPECT_TRUE(cluster.set(leader, "key", "before"));
-    EXPECT_TRUE(cluster.ask(leader, command, {key, "x"}));
+    EXPECT_NE(cluster.ask(leader, {command, key, "x"}), NodeCluster::no_answer);
     const Instant answered = cluster.simulation.now();
     const Index index = cluster.replica(leader)->state().applied();
     EXPECT_TRUE(

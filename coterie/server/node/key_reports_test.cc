@@ -3,14 +3,14 @@
 
 #include <algorithm>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::node::testing {
 namespace {
 
 TEST(KeyReports, AnInstalledSnapshotIsToldAndItsStateIsFollowed) {
   NodeCluster cluster(3);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  ASSERT_TRUE(cluster.becomes_whole());
   const uint64_t leader = cluster.leader(), behind = leader % 3 + 1;
   cluster.simulation.crash(NodeId(behind));
   cluster.fill(leader, 100);
@@ -29,10 +29,10 @@ TEST(KeyReports, AnInstalledSnapshotIsToldAndItsStateIsFollowed) {
 
 TEST(KeyReports, ReachTheLeaderAsFarAsTheyFit) {
   NodeCluster cluster(3);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  ASSERT_TRUE(cluster.becomes_whole());
   const uint64_t leader = cluster.leader(), follower = leader % 3 + 1;
   const std::string large(KeyReports::report_bytes_max, 'k');
-  ASSERT_TRUE(cluster.ask(follower, "mset", {large, "v", "small", "v"}));
+  ASSERT_NE(cluster.ask(follower, {"mset", large, "v", "small", "v"}), NodeCluster::no_answer);
   cluster.simulation.poke(NodeId(follower), [&] {
     cluster.at(follower)->activity.uses = {{0, 99, large}, {200, 99, "small"}, {0, 99, "small"}};
   });

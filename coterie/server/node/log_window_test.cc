@@ -6,8 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
-#include "coterie/server/node/testing/inspect.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -20,16 +19,10 @@ class SmallWindow : public ::testing::Test {
     cluster.options.replica.memory_log_bytes = window_bytes;
     cluster.options.replica.snapshot_log_bytes = 64u << 20;
     cluster.options.replica.catch_up_log_bytes = 64u << 10;
-    restart_all();
+    cluster.restart_all();
     ASSERT_TRUE(becomes_whole());
     leader = cluster.leader();
     follower = leader % 3 + 1;
-  }
-  void restart_all() {
-    for (uint64_t id = 1; id <= 3; ++id) {
-      cluster.simulation.crash(NodeId(id));
-      cluster.simulation.start(NodeId(id));
-    }
   }
   void write() {
     cluster.fill(leader, 50);
@@ -71,7 +64,7 @@ TEST_F(SmallWindow, AFollowerIsFedFromTheDiskWhileWritersGoOn) {
 
 TEST_F(SmallWindow, AStartReplaysTheLogInPieces) {
   write();
-  restart_all();
+  cluster.restart_all();
   ASSERT_TRUE(becomes_whole());
   EXPECT_EQ(cluster.replica(follower)->state().keys(), 51u);
   EXPECT_LE(most_bytes, window_bytes);
@@ -80,7 +73,7 @@ TEST_F(SmallWindow, AStartReplaysTheLogInPieces) {
 TEST_F(SmallWindow, PressureAndOtherGroupsShrinkIt) {
   cluster.simulation.crash(NodeId(follower));
   for (int i = 0; i < 40; ++i) ASSERT_TRUE(cluster.set(leader, "key", std::string(100, 'x')));
-  Replica& replica = *inspect(cluster.at(leader)->node());
+  Replica& replica = *inspect(cluster.control(leader));
   const auto entries_after = [&](const std::function<void()>& change) {
     cluster.simulation.poke(NodeId(leader), change);
     cluster.simulation.run_for(milliseconds(100));
@@ -104,30 +97,23 @@ TEST_F(SmallWindow, ALeaderWithADamagedEntrySendsASnapshot) {
 
 TEST_F(SmallWindow, ANodeThatCannotReadWhatItMustApplyStopsAndIsRepaired) {
   write();
-  cluster.simulation.crash(NodeId(follower));
-  cluster.simulation.start(NodeId(follower));
+  cluster.restart(follower);
   ASSERT_TRUE(cluster.run_until([&] { return cluster.replica(follower) != nullptr; }));
   damage_middle(follower);
-  ASSERT_TRUE(cluster.run_until([&] { return !cluster.simulation.running(NodeId(follower)); }));
-  EXPECT_THAT(cluster.simulation.stop_reason(NodeId(follower)).value_or(""),
-              ::testing::HasSubstr("cannot be read back"));
+  ASSERT_THAT(cluster.await_stop(follower), ::testing::HasSubstr("cannot be read back"));
   cluster.simulation.start(NodeId(follower));
   EXPECT_TRUE(becomes_whole());
 }
 
 TEST_F(SmallWindow, ALeaderDoesNotOutrunItsOwnDisk) {
   cluster.options.replica.raft.in_flight_bytes_max = window_bytes;
-  restart_all();
+  cluster.restart_all();
   ASSERT_TRUE(becomes_whole());
   leader = cluster.leader();
   cluster.fill(leader, 1);
   cluster.simulation.stall_disk(NodeId(leader));
-  const std::string value(2'000, 'x');
-  const std::string_view args[] = {"key", value};
   for (int i = 0; i < 40; ++i) {
-    cluster.simulation.poke(NodeId(leader), [&] {
-      cluster.at(leader)->node()->write(*state::find_command("set"), 0, args);
-    });
+    cluster.post(leader, {"set", "key", std::string(2'000, 'x')});
     cluster.simulation.run_for(milliseconds(5));
   }
   EXPECT_LT(cluster.replica(leader)->raft().log_bytes(), 2 * window_bytes);

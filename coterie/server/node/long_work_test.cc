@@ -4,8 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
-#include "coterie/server/state/all_commands.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -25,7 +24,7 @@ class BusyNodes : public ::testing::Test {
       };
       cluster.simulation.start(NodeId(id));
     }
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    ASSERT_TRUE(cluster.becomes_whole());
     for (uint64_t id = 1; id <= 3; ++id) ASSERT_TRUE(cluster.set(id, "key", "value"));
     cluster.simulation.run_for(seconds(1));
     leader = cluster.leader();
@@ -43,11 +42,8 @@ class BusyNodes : public ::testing::Test {
     for (uint64_t id = 1; id <= 3; ++id) cluster.at(id)->replies.clear();
     for (int64_t i = 0; i < whole_seconds; ++i) {
       for (uint64_t id = 1; id <= 3; ++id) {
-        cluster.simulation.poke(NodeId(id), [this, id] {
-          const std::string_view key = "none";
-          cluster.at(id)->node()->write(*state::find_command("del"), 0, {&key, 1});
-          cluster.at(id)->node()->read(*state::find_command("exists"), 0, {&key, 1}, false);
-        });
+        cluster.post(id, {"del", "none"});
+        cluster.post(id, [this, id](Node&) { return cluster.at(id)->read({"exists", "none"}); });
       }
       cluster.simulation.run_for(seconds(1));
     }
@@ -57,12 +53,7 @@ class BusyNodes : public ::testing::Test {
         ASSERT_EQ(reply, ":0\r\n") << "node " << id;
     }
   }
-  void write_long_entry() {
-    cluster.simulation.poke(NodeId(leader), [this] {
-      const std::string_view key = "long";
-      cluster.at(leader)->node()->write(*state::find_command("del"), 0, {&key, 1});
-    });
-  }
+  void write_long_entry() { cluster.post(leader, {"del", "long"}); }
   bool elected() {
     return cluster.replica(follower)->raft().term() > term &&
            cluster.replica(follower)->raft().leader();
@@ -99,7 +90,7 @@ TEST_F(BusyNodes, ALeaderThatIsBusyAloneIsWaitedFor) {
   start();
   work(leader, seconds(20));
   cluster.simulation.run_for(seconds(15));
-  const NodeStatus status = cluster.at(follower)->node()->status();
+  const NodeStatus status = cluster.control(follower).status();
   EXPECT_TRUE(status.ready);
   EXPECT_FALSE(status.members[leader - 1].silent);
   work(leader, seconds(12));
@@ -152,14 +143,9 @@ TEST_F(BusyNodes, ALongElectionTimeoutServesLongDistances) {
   far.delay = sim::Delay::uniform(milliseconds(300), milliseconds(400));
   cluster.simulation.set_links(far);
   start();
-  const std::string_view key = "none";
-  std::optional<Ticket> ticket;
-  cluster.simulation.poke(NodeId(follower), [&] {
-    ticket =
-        cluster.at(follower)->node()->read(*state::find_command("exists"), 0, {&key, 1}, false);
-  });
+  const auto read = cluster.send(follower, {"exists", "none"});
   cluster.simulation.run_for(seconds(20));
-  EXPECT_EQ(cluster.at(follower)->replies[ticket.value()], ":0\r\n");
+  EXPECT_EQ(read(), ":0\r\n");
   expect_same_leader();
 }
 

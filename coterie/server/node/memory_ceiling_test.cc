@@ -3,8 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
-#include "coterie/server/state/all_commands.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"
 
@@ -37,10 +36,9 @@ class MemoryCeiling : public ::testing::Test {
  protected:
   // The node starts with it from now on.
   void restart_with(uint64_t id, uint64_t ceiling) {
-    cluster.simulation.crash(NodeId(id));
     cluster.options.replica.memory_ceiling = ceiling;
-    cluster.simulation.start(NodeId(id));
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    cluster.restart(id);
+    ASSERT_TRUE(cluster.becomes_whole());
   }
   bool comes_to(uint64_t ceiling) {
     return cluster.run_until([&] {
@@ -49,11 +47,11 @@ class MemoryCeiling : public ::testing::Test {
     });
   }
 
-  testing::NodeCluster cluster{3};
+  NodeCluster cluster{3};
 };
 
 TEST_F(MemoryCeiling, IsThatOfTheSmallestVoterEvenWhileItIsDown) {
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  ASSERT_TRUE(cluster.becomes_whole());
   restart_with(1, 9 * mib);
   restart_with(2, 8 * mib);
   restart_with(3, 2 * mib);
@@ -63,10 +61,10 @@ TEST_F(MemoryCeiling, IsThatOfTheSmallestVoterEvenWhileItIsDown) {
   cluster.options.replica.memory_ceiling = 8 * mib;
   for (const uint64_t id : {3, 2, 1}) cluster.simulation.crash(NodeId(id));
   for (const uint64_t id : {1, 2}) cluster.simulation.start(NodeId(id));
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  ASSERT_TRUE(cluster.elects());
   for (const char* key : {"1", "2", "3", "4", "5"})
-    EXPECT_EQ(cluster.ask(1, "setbit", {key, "3600000", "1"}), ":0\r\n");
-  EXPECT_THAT(cluster.ask(1, "set", {"b", "1"}).value_or(""), ::testing::StartsWith("-OOM"));
+    EXPECT_EQ(cluster.ask(1, {"setbit", key, "3600000", "1"}), ":0\r\n");
+  EXPECT_THAT(cluster.ask(1, {"set", "b", "1"}), ::testing::StartsWith("-OOM"));
 
   cluster.simulation.start(NodeId(3));
   EXPECT_TRUE(comes_to(8 * mib));
@@ -74,16 +72,12 @@ TEST_F(MemoryCeiling, IsThatOfTheSmallestVoterEvenWhileItIsDown) {
 }
 
 TEST_F(MemoryCeiling, NarrowsTheWindowOfRepliesWithoutHoldingUpAPipeline) {
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  ASSERT_TRUE(cluster.becomes_whole());
   restart_with(1, mib);
   ASSERT_TRUE(comes_to(mib));
   ASSERT_TRUE(cluster.set(2, "k", std::string(50'000, 'v')));
   cluster.at(2)->replies.clear();
-  const std::string_view key = "k";
-  cluster.simulation.poke(NodeId(2), [&] {
-    for (int i = 0; i < 40; ++i)
-      cluster.at(2)->node()->write(*state::find_command("get"), 0, {&key, 1});
-  });
+  for (int i = 0; i < 40; ++i) cluster.post(2, {"get", "k"});
   ASSERT_TRUE(cluster.run_until([&] { return cluster.at(2)->replies.size() == 40; }, seconds(2)));
   for (const auto& [ticket, reply] : cluster.at(2)->replies)
     EXPECT_TRUE(reply.starts_with("$50000\r\n"));
@@ -92,16 +86,14 @@ TEST_F(MemoryCeiling, NarrowsTheWindowOfRepliesWithoutHoldingUpAPipeline) {
 TEST_F(MemoryCeiling, IsTheAnnouncedPercentageOfTheCautiousOne) {
   cluster.options.replica.memory_ceiling = 8 * mib;
   cluster.options.replica.ceiling_percent = 350;
-  for (const uint64_t id : {1, 2, 3}) cluster.simulation.crash(NodeId(id));
-  for (const uint64_t id : {1, 2, 3}) cluster.simulation.start(NodeId(id));
+  cluster.crash_all();
+  cluster.start_all();
   EXPECT_TRUE(comes_to(28 * mib));
 }
 
 class TieringSwitch : public MemoryCeiling {
  protected:
-  void SetUp() override {
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
-  }
+  void SetUp() override { ASSERT_TRUE(cluster.becomes_whole()); }
   bool is_in_force_after_restarts(std::initializer_list<uint64_t> ids, bool with_flag) {
     cluster.options.replica.tiering.on = with_flag;
     for (const uint64_t id : ids) restart_with(id, mib);
@@ -131,7 +123,7 @@ TEST_F(TieringSwitch, WithoutAnyFlagItLastsUntilTheDataFit) {
   outgrow_memory();
   EXPECT_TRUE(is_in_force_after_restarts({1, 2, 3}, false));
   EXPECT_TRUE(cluster.set(1, "one", "more"));
-  EXPECT_EQ(cluster.ask(1, "flushall", {}), "+OK\r\n");
+  EXPECT_EQ(cluster.ask(1, {"flushall"}), "+OK\r\n");
   EXPECT_FALSE(is_in_force_after_restarts({}, false));
 }
 

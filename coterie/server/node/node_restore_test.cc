@@ -1,14 +1,11 @@
 // Data directories that go back in time: restored with `recover`, copied back into place, or cut
 // short by a crash without fsync.
-#include <map>
-#include <memory>
 #include <string>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "coterie/server/host/testing/restore_test_util.h"
-#include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/node/group/history_format.h"
 
 namespace coterie::node::testing {
@@ -16,10 +13,10 @@ namespace {
 
 using ::testing::HasSubstr;
 
-uint64_t take_lock(NodeCluster& cluster, uint64_t through = 1) {
-  const auto reply = cluster.ask(through, "set", {"lock", "owner", "token"});
-  EXPECT_TRUE(reply && reply->starts_with(':')) << reply.value_or("no answer");
-  return reply && reply->starts_with(':') ? std::stoull(reply->substr(1)) : 0;
+uint64_t take_lock(NodeCluster& cluster) {
+  const std::string reply = cluster.ask({"set", "lock", "owner", "token"});
+  EXPECT_TRUE(reply.starts_with(':')) << reply;
+  return reply.starts_with(':') ? std::stoull(reply.substr(1)) : 0;
 }
 
 uint64_t take_lock_often(NodeCluster& cluster) {
@@ -28,39 +25,19 @@ uint64_t take_lock_often(NodeCluster& cluster) {
   return token;
 }
 
-// What `coterie recover --accept-loss` does to a directory, at the simulation's time.
-Directory recovered(NodeCluster& cluster, const Directory& backup) {
-  sim::SimDisk disk(1);
-  put_files(disk, backup);
-  StillWorld world(disk);
-  world.pass(milliseconds(cluster.simulation.options().clock.start.ms) +
-             (cluster.simulation.now() - Instant{0}));
-  ForceNewCluster survivor(world);
-  EXPECT_TRUE(survivor.look());
-  bool done = false;
-  survivor.force([&](const Result<void>& result) { done = result.has_value(); });
-  for (int i = 0; i < 50 && !done; ++i) {
-    survivor.end_turn();
-    disk.run_completions();
-  }
-  EXPECT_TRUE(done);
-  return files_of(disk);
-}
-
 TEST(TokensAfterALoss, ExceedAllEarlierOnesEvenIfOneBackupIsRecoveredTwice) {
   // Level 4 stands for the data of a released version.
   for (const uint16_t level : {uint16_t{4}, feature_level_known}) {
     SCOPED_TRACE(level);
     NodeCluster cluster(1);
-    cluster.simulation.wipe(NodeId(1));
     cluster.options.replica.feature_level = level;
-    cluster.simulation.start(NodeId(1));
+    cluster.restart_empty(1);
     take_lock(cluster);
     const Directory backup = back_up(cluster, 1);
     uint64_t highest = take_lock_often(cluster);
     cluster.options.replica.feature_level = feature_level_known;
     for (int restores = 0; restores < 2; ++restores) {
-      restore(cluster, 1, recovered(cluster, backup));
+      restore(cluster, 1, recovered(backup, cluster.right_time()));
       EXPECT_GT(take_lock(cluster), highest);
       highest = take_lock_often(cluster);
     }
@@ -80,23 +57,21 @@ TEST(TokensAfterALoss, RiseWhenTheBackupOfASingleNodeIsCopiedBack) {
 
 TEST(TokensAfterALoss, RiseAfterACrashWithoutFsync) {
   NodeCluster cluster(1);
-  cluster.simulation.wipe(NodeId(1));
   cluster.options.log.fsync = store::FsyncMode::never;
-  cluster.simulation.start(NodeId(1));
+  cluster.restart_empty(1);
   const uint64_t highest = take_lock_often(cluster);
   ASSERT_TRUE(cluster.set(1, "last", "lost"));
-  cluster.simulation.crash(NodeId(1), {.survival = sim::Survival::none});
-  cluster.simulation.start(NodeId(1));
-  ASSERT_EQ(cluster.ask(1, "exists", {"last"}), ":0\r\n");
+  cluster.restart(1, {.survival = sim::Survival::none});
+  ASSERT_EQ(cluster.ask(1, {"exists", "last"}), ":0\r\n");
   EXPECT_GT(take_lock(cluster), highest);
 }
 
 TEST(TokensAfterALoss, StaySmallWhileTheClusterKeepsRunning) {
   NodeCluster cluster(3);
   for (uint64_t id = 1; id <= 3; ++id) {
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    ASSERT_TRUE(cluster.becomes_whole());
     EXPECT_EQ(take_lock(cluster), id);
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
+    ASSERT_TRUE(cluster.comes_to_agree());
     const uint64_t leader = cluster.leader();
     ASSERT_TRUE(cluster.stop(leader));
     cluster.simulation.start(NodeId(leader));
@@ -111,19 +86,18 @@ TEST(RestoredDirectory, ALeaderThatLacksCommittedEntriesIsNotFollowed) {
   for (uint64_t seed = 1; seed <= 12; ++seed) EXPECT_TRUE(committed_entries_are_kept(seed)) << seed;
 }
 
-class ThreeNodes : public ::testing::Test {
+class ReturningDirectory : public ::testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    ASSERT_TRUE(cluster.becomes_whole());
     ASSERT_TRUE(cluster.set(1, "key", "old"));
     cluster.simulation.run_for(seconds(2));
     before = cluster.replica(2)->raft().replica();
   }
   void expect_a_new_replica() {
-    ASSERT_TRUE(cluster.run_until([&] { return !cluster.simulation.running(NodeId(2)); }));
-    EXPECT_THAT(cluster.simulation.stop_reason(NodeId(2)).value_or(""), HasSubstr("back in time"));
+    ASSERT_THAT(cluster.await_stop(2), HasSubstr("back in time"));
     cluster.simulation.start(NodeId(2));
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    ASSERT_TRUE(cluster.becomes_whole());
     EXPECT_NE(cluster.replica(2)->raft().replica(), before);
   }
 
@@ -131,7 +105,7 @@ class ThreeNodes : public ::testing::Test {
   ReplicaId before;
 };
 
-TEST_F(ThreeNodes, AnOldCopyIsNoticedHoweverOftenItWasStartedAlone) {
+TEST_F(ReturningDirectory, AnOldCopyIsNoticedHoweverOftenItWasStartedAlone) {
   const Directory backup = back_up(cluster, 2);
   cluster.simulation.run_for(seconds(2));
   for (const uint64_t id : {1u, 3u}) cluster.simulation.crash(NodeId(id));
@@ -145,7 +119,7 @@ TEST_F(ThreeNodes, AnOldCopyIsNoticedHoweverOftenItWasStartedAlone) {
 }
 
 // It belongs to the same run as the directory that it replaces.
-TEST_F(ThreeNodes, AnImageOfARunningNodeIsNoticed) {
+TEST_F(ReturningDirectory, AnImageOfARunningNodeIsNoticed) {
   const Directory image = files_of(cluster.disk(2));
   ASSERT_TRUE(cluster.set(1, "key", "new"));
   cluster.simulation.run_for(seconds(3));
@@ -153,36 +127,35 @@ TEST_F(ThreeNodes, AnImageOfARunningNodeIsNoticed) {
   expect_a_new_replica();
 }
 
-TEST_F(ThreeNodes, ABackupWithoutAHistoryFileIsNoticed) {
+TEST_F(ReturningDirectory, ABackupWithoutAHistoryFileIsNoticed) {
   Directory backup = back_up(cluster, 2);
   backup.erase(std::string(history_file));
   restore(cluster, 2, backup);
   expect_a_new_replica();
 }
 
-TEST_F(ThreeNodes, ADamagedHistoryFileCostsNoReplica) {
+TEST_F(ReturningDirectory, ADamagedHistoryFileCostsNoReplica) {
   for (uint64_t slots = 1; slots <= history_slots; ++slots) {
     ASSERT_TRUE(cluster.stop(2));
     for (uint64_t slot = 0; slot < slots; ++slot)
       cluster.disk(2).flip_bit(history_file, slot * history_slot_bytes + 30, 1);
     cluster.simulation.start(NodeId(2));
     cluster.simulation.run_for(seconds(3));
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    ASSERT_TRUE(cluster.becomes_whole());
     EXPECT_EQ(cluster.replica(2)->raft().replica(), before);
   }
 }
 
-TEST_F(ThreeNodes, CrashesAtAnyMomentAreNotTakenForARestore) {
+TEST_F(ReturningDirectory, CrashesAtAnyMomentAreNotTakenForARestore) {
   Random random(5);
   for (size_t i = 0; i < history_runs_max + 20; ++i) {
     const NodeId node(i % 8 == 0 ? 1 + random.below(3) : 2);
     const auto kind = random.chance(0.5) ? sim::CrashKind::power : sim::CrashKind::process;
-    cluster.simulation.crash(node, {.kind = kind, .seed = i + 1});
-    cluster.simulation.start(node);
+    cluster.restart(node.value, {.kind = kind, .seed = i + 1});
     cluster.simulation.run_for(milliseconds(random.between(0, 300)));
     for (uint64_t id = 1; id <= 3; ++id) ASSERT_TRUE(cluster.simulation.running(NodeId(id))) << i;
   }
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  ASSERT_TRUE(cluster.becomes_whole());
   EXPECT_EQ(cluster.replica(2)->raft().replica(), before);
 }
 

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -22,7 +22,7 @@ bool stop_in_first_start(uint64_t nodes, uint64_t events) {
   const uint64_t stopped = 1 + events % nodes;
   EXPECT_TRUE(cluster.stop(stopped));
   cluster.simulation.start(NodeId(stopped));
-  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  EXPECT_TRUE(cluster.becomes_whole());
   EXPECT_TRUE(cluster.set(stopped, "key", "value"));
   return !::testing::Test::HasFailure();
 }
@@ -43,16 +43,13 @@ class StopAtRandom {
     cluster_.options.log.segment_bytes = 16u << 10;
     cluster_.options.replica.snapshot_log_bytes = 6u << 10;
     cluster_.options.replica.keep_log_bytes = 2u << 10;
-    for (const uint64_t id : {1, 2, 3}) {
-      cluster_.simulation.crash(NodeId(id));
-      cluster_.simulation.start(NodeId(id));
-    }
+    cluster_.restart_all();
   }
 
   void run(int rounds) {
     for (int round = 0; round < rounds && !::testing::Test::HasFailure(); ++round) {
       SCOPED_TRACE(::testing::Message() << "round " << round);
-      ASSERT_TRUE(cluster_.run_until([&] { return cluster_.whole(); }));
+      ASSERT_TRUE(cluster_.becomes_whole());
       const uint64_t struck = 1 + random_.below(3);
       strike(struck);
       // The moment: some events later, in the node that was struck or in another.
@@ -64,10 +61,10 @@ class StopAtRandom {
       // A disk counts as full until its node has made a segment again.
       cluster_.simulation.run_for(milliseconds(500));
     }
-    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.whole(); }));
+    ASSERT_TRUE(cluster_.becomes_whole());
     for (const auto& [key, value] : acknowledged_) {
       const std::string reply = "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
-      ASSERT_EQ(cluster_.ask(1 + random_.below(3), "get", {key}), reply) << key;
+      ASSERT_EQ(cluster_.ask(1 + random_.below(3), {"get", key}), reply) << key;
     }
   }
 

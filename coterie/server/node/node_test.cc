@@ -6,74 +6,65 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
-#include "coterie/server/state/all_commands.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::node::testing {
 namespace {
 
 using ::testing::HasSubstr;
 
-uint64_t follower(NodeCluster& cluster) { return cluster.leader() == 1 ? 2 : 1; }
-
 TEST(Node, SaysWhenItsDiskIsFullAndWhenItHasRoom) {
   NodeCluster cluster(1);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  ASSERT_TRUE(cluster.elects());
   cluster.fill(1, 3);
-  cluster.disk(1).set_capacity(cluster.disk(1).used_bytes());
-  for (int i = 0; i < 60 && !cluster.at(1)->node()->status().disk_full; ++i) {
+  cluster.fill_disk(1);
+  for (int i = 0; i < 60 && !cluster.control(1).status().disk_full; ++i) {
     (void)cluster.set(1, "key", std::string(4'000, 'x'));
   }
-  EXPECT_TRUE(cluster.at(1)->node()->status().disk_full);
+  EXPECT_TRUE(cluster.control(1).status().disk_full);
   cluster.disk(1).set_capacity(uint64_t{1} << 40);
-  ASSERT_TRUE(cluster.run_until([&] { return !cluster.at(1)->node()->status().disk_full; }));
+  ASSERT_TRUE(cluster.run_until([&] { return !cluster.control(1).status().disk_full; }));
   EXPECT_TRUE(cluster.set(1, "key", "value"));
 }
 
 TEST(Node, IsGivenUpAfterAnUncleanStopUnderAWeakerModeAndReturnsAsANewReplica) {
   NodeCluster cluster(3);
   cluster.options.log.fsync = store::FsyncMode::never;
-  for (const uint64_t id : {1u, 2u, 3u}) {
-    cluster.simulation.crash(NodeId(id));
-    cluster.simulation.start(NodeId(id));
-  }
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  cluster.restart_all();
+  ASSERT_TRUE(cluster.elects());
   cluster.fill(1, 5);
-  const uint64_t id = follower(cluster);
-  const std::string replica = cluster.at(id)->node()->status().replica;
+  const uint64_t id = cluster.follower();
+  const std::string replica = cluster.control(id).status().replica;
   const uint64_t unclean = reached("node: an unclean stop under a weaker fsync mode");
   const uint64_t given_up = reached("node: a replica given up, its data kept");
-  cluster.simulation.crash(NodeId(id));
-  cluster.simulation.start(NodeId(id));
+  cluster.restart(id);
   EXPECT_GT(reached("node: an unclean stop under a weaker fsync mode"), unclean);
   EXPECT_GT(reached("node: a replica given up, its data kept"), given_up);
   EXPECT_EQ(cluster.replica(id), nullptr);
   ASSERT_TRUE(cluster.run_until([&] { return cluster.replica(id) && cluster.agree(); }));
-  EXPECT_NE(cluster.at(id)->node()->status().replica, replica);
+  EXPECT_NE(cluster.control(id).status().replica, replica);
   EXPECT_TRUE(cluster.set(id, "key", "value"));
 }
 
 TEST(Node, PicksRandomKeysAnewForEachRead) {
   NodeCluster cluster(1);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  ASSERT_TRUE(cluster.elects());
   ASSERT_TRUE(cluster.set(1, "one", "v"));
   ASSERT_TRUE(cluster.set(1, "other", "v"));
-  std::set<Ticket> tickets;
-  cluster.simulation.poke(NodeId(1), [&] {
-    for (int i = 0; i < 40; ++i)
-      tickets.insert(cluster.at(1)->node()->read(*state::find_command("randomkey"), 0, {}, false));
+  std::vector<NodeCluster::Answer> reads;
+  cluster.send(1, [&](Node&) {
+    for (int i = 0; i < 40; ++i) reads.push_back({&cluster, 1, cluster.at(1)->read({"randomkey"})});
+    return reads.back().ticket;
   });
-  auto& replies = cluster.at(1)->replies;
-  ASSERT_TRUE(cluster.run_until(
-      [&] { return tickets.size() == 40 && replies.contains(*tickets.rbegin()); }));
   std::set<std::string> picked;
-  for (const Ticket ticket : tickets) picked.insert(replies[ticket]);
+  for (const std::string& reply : cluster.await_all(reads)) picked.insert(reply);
+  EXPECT_FALSE(picked.contains(cluster.no_answer));
   EXPECT_EQ(picked.size(), 2u);
 }
 
 TEST(Node, WarnsOfTwoThatSayTheyAreOne) {
   NodeCluster cluster(3);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  ASSERT_TRUE(cluster.elects());
   cluster.fill(1, 1);
   Hello other;
   other.node = NodeId(2);
@@ -87,18 +78,15 @@ TEST(Node, WarnsOfTwoThatSayTheyAreOne) {
   });
   cluster.simulation.run_for(seconds(1));
   EXPECT_GT(reached("node: two replicas say they are one node"), before);
-  const auto& lines = cluster.simulation.log_lines();
-  EXPECT_TRUE(std::any_of(lines.begin(), lines.end(), [](const sim::LogLine& line) {
-    return line.text.find("two processes say they are node 2") != std::string::npos;
-  }));
+  EXPECT_GT(cluster.lines_with("two processes say they are node 2"), 0);
   EXPECT_EQ(cluster.replica(1)->raft().membership().members.size(), 3u);
   EXPECT_TRUE(cluster.set(2, "key", "value"));
 }
 
 TEST(Node, ASessionThatIsSilentIsClosedAndItsNodeOpensAnother) {
   NodeCluster cluster(3);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
-  const uint64_t id = follower(cluster);
+  ASSERT_TRUE(cluster.elects());
+  const uint64_t id = cluster.follower();
   ASSERT_TRUE(cluster.set(id, "key", "value"));
   ASSERT_TRUE(cluster.set(cluster.leader(), "key", "value"));
   const uint64_t closed = reached("replica: a silent session closed");
@@ -109,7 +97,7 @@ TEST(Node, ASessionThatIsSilentIsClosedAndItsNodeOpensAnother) {
   // It hears of that from a snapshot only.
   cluster.fill(cluster.leader(), 60);
   cluster.simulation.heal();
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
+  ASSERT_TRUE(cluster.comes_to_agree());
   EXPECT_GT(reached("session: found closed in a snapshot"), found);
   EXPECT_TRUE(cluster.set(id, "key", "value"));
 }
@@ -117,8 +105,8 @@ TEST(Node, ASessionThatIsSilentIsClosedAndItsNodeOpensAnother) {
 // Blocks are lost on the way: the leader refuses what would leave a gap, and each counts once.
 TEST(Node, WhatIsLostOnTheWayIsSentAgainInOrder) {
   NodeCluster cluster(3);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
-  const uint64_t id = follower(cluster);
+  ASSERT_TRUE(cluster.elects());
+  const uint64_t id = cluster.follower();
   ASSERT_TRUE(cluster.set(id, "key", "value"));
   const uint64_t before = reached("proposals: a gap refused");
   sim::LinkOptions lossy;
@@ -127,8 +115,7 @@ TEST(Node, WhatIsLostOnTheWayIsSentAgainInOrder) {
   std::vector<Ticket> tickets;
   for (int i = 0; i < 300; ++i) {
     cluster.simulation.poke(NodeId(id), [&] {
-      const std::vector<std::string_view> args{"counter"};
-      tickets.push_back(cluster.at(id)->node()->write(*state::find_command("incr"), 0, args));
+      tickets.push_back(cluster.at(id)->write({"incr", "counter"}));
     });
     cluster.simulation.run_for(milliseconds(2));
   }
@@ -142,29 +129,15 @@ TEST(Node, WhatIsLostOnTheWayIsSentAgainInOrder) {
 
 TEST(Node, ALongReadIsServedInSlices) {
   NodeCluster cluster(1);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  ASSERT_TRUE(cluster.elects());
   const uint64_t before = reached("reads: a long read in slices");
-  std::optional<Ticket> last;
   for (int block = 0; block < 30; ++block) {
-    std::vector<std::string> words;
-    for (int i = 0; i < 1'000; ++i) {
-      words.push_back("key" + std::to_string(block * 1'000 + i));
-      words.emplace_back("v");
-    }
-    const std::vector<std::string_view> args(words.begin(), words.end());
-    cluster.simulation.poke(NodeId(1), [&] {
-      last = cluster.at(1)->node()->write(*state::find_command("mset"), 0, args);
-    });
-    cluster.simulation.run_for(milliseconds(5));
+    std::vector<std::string> words{"mset"};
+    for (int i = 0; i < 1'000; ++i)
+      words.insert(words.end(), {"key" + std::to_string(block * 1'000 + i), "v"});
+    ASSERT_EQ(cluster.ask(words), cluster.ok);
   }
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.at(1)->replies.contains(*last); }));
-  std::optional<Ticket> read;
-  cluster.simulation.poke(NodeId(1), [&] {
-    const std::vector<std::string_view> args{"*"};
-    read = cluster.at(1)->node()->read(*state::find_command("keys"), 0, args, false);
-  });
-  ASSERT_TRUE(cluster.run_until([&] { return read && cluster.at(1)->replies.contains(*read); }));
-  EXPECT_THAT(cluster.at(1)->replies[*read].substr(0, 10), HasSubstr("*30000\r\n"));
+  EXPECT_THAT(cluster.read(1, {"keys", "*"}).substr(0, 10), HasSubstr("*30000\r\n"));
   EXPECT_GT(reached("reads: a long read in slices"), before);
 }
 
@@ -173,21 +146,17 @@ TEST(Node, ALongReadIsServedInSlices) {
 TEST(Node, LargeRepliesThroughTheLogComeInPartsAndAll) {
   NodeCluster cluster(3);
   cluster.options.replica.snapshot_log_bytes = 1u << 30;
-  for (const uint64_t id : {1u, 2u, 3u}) {
-    cluster.simulation.crash(NodeId(id));
-    cluster.simulation.start(NodeId(id));
-  }
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  cluster.restart_all();
+  ASSERT_TRUE(cluster.elects());
   const std::string value(8u << 20, 'v');
   ASSERT_TRUE(cluster.set(1, "large", value));
   const uint64_t before = reached("proposals: taken again what apply has passed over");
-  const uint64_t id = follower(cluster);
+  const uint64_t id = cluster.follower();
   std::vector<Ticket> tickets;
   for (int turn = 0; turn < 2; ++turn) {
     cluster.simulation.poke(NodeId(id), [&] {
-      const std::vector<std::string_view> args{"large"};
       for (int i = 0; i < 12 - turn * 10; ++i)
-        tickets.push_back(cluster.at(id)->node()->write(*state::find_command("get"), 0, args));
+        tickets.push_back(cluster.at(id)->write({"get", "large"}));
     });
     cluster.simulation.run_for(milliseconds(1));
   }
@@ -202,8 +171,8 @@ TEST(Node, LargeRepliesThroughTheLogComeInPartsAndAll) {
 // A follower's clients write more than the link to the leader holds.
 TEST(Node, WritesWaitForASlowLinkAndNoneIsLostThere) {
   NodeCluster cluster(3);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
-  const uint64_t id = follower(cluster);
+  ASSERT_TRUE(cluster.elects());
+  const uint64_t id = cluster.follower();
   ASSERT_TRUE(cluster.set(id, "key", "value"));
   sim::LinkOptions slow;
   slow.bytes_per_second = 10u << 20;
@@ -214,11 +183,8 @@ TEST(Node, WritesWaitForASlowLinkAndNoneIsLostThere) {
   std::vector<Ticket> tickets;
   const std::string value(200'000, 'v');
   cluster.simulation.poke(NodeId(id), [&] {
-    for (int i = 0; i < 150; ++i) {
-      const std::string key = "key" + std::to_string(i % 10);
-      const std::vector<std::string_view> args{key, value};
-      tickets.push_back(cluster.at(id)->node()->write(*state::find_command("set"), 0, args));
-    }
+    for (int i = 0; i < 150; ++i)
+      tickets.push_back(cluster.at(id)->write({"set", "key" + std::to_string(i % 10), value}));
   });
   ASSERT_TRUE(cluster.run_until(
       [&] { return !tickets.empty() && cluster.at(id)->replies.contains(tickets.back()); }));

@@ -2,9 +2,7 @@
 // docs/reference/differences-from-redis.md.
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
-#include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -14,23 +12,20 @@ constexpr Duration hour = seconds(3'600);
 class NodeTime : public ::testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    ASSERT_TRUE(cluster.becomes_whole());
     // So long all are heard.
     cluster.simulation.run_for(seconds(25));
   }
-  int64_t right_ms() const {
-    return cluster.simulation.options().clock.start.ms +
-           (cluster.simulation.now() - Instant{0}).ms();
-  }
+  int64_t right_ms() const { return cluster.right_time().ms; }
   void set_for(const std::string& key, Duration span) {
     const std::string ms = std::to_string(span.ms());
-    ASSERT_EQ(cluster.ask(1, "set", {key, "v", "px", ms}), "+OK\r\n");
+    ASSERT_EQ(cluster.ask(1, {"set", key, "v", "px", ms}), "+OK\r\n");
   }
   void set_until(const std::string& key, int64_t wall_ms) {
     const std::string ms = std::to_string(wall_ms);
-    ASSERT_EQ(cluster.ask(1, "set", {key, "v", "pxat", ms}), "+OK\r\n");
+    ASSERT_EQ(cluster.ask(1, {"set", key, "v", "pxat", ms}), "+OK\r\n");
   }
-  bool there(const std::string& key) { return cluster.ask(1, "exists", {key}) == ":1\r\n"; }
+  bool there(const std::string& key) { return cluster.ask(1, {"exists", key}) == ":1\r\n"; }
   void step(std::initializer_list<uint64_t> nodes, Duration by) {
     for (const uint64_t id : nodes) cluster.simulation.step_wall_clock(NodeId(id), by);
   }
@@ -44,17 +39,6 @@ class NodeTime : public ::testing::Test {
       cluster.simulation.resume_disk(NodeId(id));
       cluster.simulation.unpause(NodeId(id));
     }
-  }
-  // A read past the log.
-  std::string read(uint64_t through, const std::vector<std::string_view>& words) {
-    const state::CommandDefinition& command = *state::command_table().find(words);
-    TestNode& node = *cluster.at(through);
-    std::optional<Ticket> ticket;
-    cluster.simulation.poke(NodeId(through), [&] {
-      ticket = node.node()->read(command, 0, std::span(words).subspan(command.name_words), false);
-    });
-    EXPECT_TRUE(cluster.run_until([&] { return ticket && node.replies.contains(*ticket); }));
-    return node.replies[ticket.value_or(0)];
   }
   // The first integer of a reply, or the first behind `after`.
   static double number_in(const std::string& reply, std::string_view after = "") {
@@ -76,28 +60,25 @@ TEST_F(NodeTime, MoreKeysThanAnEntryRemovesExpireWhileNobodyWrites) {
     EXPECT_GT(state.now_ms(), at_ms - 1);
     EXPECT_GT(state.next_deadline_ms(), state.now_ms()) << "keys are left on node " << id;
   }
-  EXPECT_EQ(cluster.ask(1, "blpop", {"queue", "0.05"}), "*-1\r\n");
+  EXPECT_EQ(cluster.ask(1, {"blpop", "queue", "0.05"}), "*-1\r\n");
 }
 
 TEST_F(NodeTime, DurationsAreCurrentOnAQuietCluster) {
   set_for("lease", seconds(1));
-  cluster.ask(1, "hsetex", {"hash", "px", "1000", "fields", "1", "field", "v"});
-  cluster.ask(1, "xadd", {"jobs", "1-1", "field", "v"});
-  cluster.simulation.poke(NodeId(1), [&] {
-    const std::vector<std::string_view> words{"xgroup", "create", "jobs", "group", "0"};
-    cluster.at(1)->node()->write(*state::command_table().find(words), 0,
-                                 std::span(words).subspan(2));
-  });
-  cluster.ask(1, "xreadgroup", {"group", "group", "worker", "streams", "jobs", ">"});
+  cluster.ask(1, {"hsetex", "hash", "px", "1000", "fields", "1", "field", "v"});
+  cluster.ask(1, {"xadd", "jobs", "1-1", "field", "v"});
+  cluster.post(1, {"xgroup", "create", "jobs", "group", "0"});
+  cluster.ask(1, {"xreadgroup", "group", "group", "worker", "streams", "jobs", ">"});
   const Index last = cluster.replica(cluster.leader())->raft().last_index();
   cluster.simulation.run_for(milliseconds(800));
   for (uint64_t id = 1; id <= 3; ++id) {
     SCOPED_TRACE(id);
-    EXPECT_NEAR(number_in(read(id, {"pttl", "lease"})), 150, 50);
-    EXPECT_EQ(read(id, {"ttl", "lease"}), ":0\r\n");
-    EXPECT_NEAR(number_in(read(id, {"hpttl", "hash", "fields", "1", "field"})), 150, 50);
-    EXPECT_NEAR(number_in(read(id, {"xinfo", "consumers", "jobs", "group"}), "idle"), 850, 55);
-    EXPECT_TRUE(read(id, {"xpending", "jobs", "group", "idle", "700", "-", "+", "9"})
+    EXPECT_NEAR(number_in(cluster.read(id, {"pttl", "lease"})), 150, 50);
+    EXPECT_EQ(cluster.read(id, {"ttl", "lease"}), ":0\r\n");
+    EXPECT_NEAR(number_in(cluster.read(id, {"hpttl", "hash", "fields", "1", "field"})), 150, 50);
+    EXPECT_NEAR(number_in(cluster.read(id, {"xinfo", "consumers", "jobs", "group"}), "idle"), 850,
+                55);
+    EXPECT_TRUE(cluster.read(id, {"xpending", "jobs", "group", "idle", "700", "-", "+", "9"})
                     .starts_with("*1\r\n"));
   }
   EXPECT_EQ(cluster.replica(cluster.leader())->raft().last_index(), last) << "reads write nothing";
@@ -108,11 +89,11 @@ TEST_F(NodeTime, ALeaseLooksNoLongerOnAFollowerThatWasBehind) {
   const uint64_t leader = cluster.leader();
   const uint64_t follower = 1 + leader % 3;
   cluster.simulation.pause(NodeId(follower));
-  ASSERT_EQ(cluster.ask(leader, "set", {"lease", "v", "px", "5000"}), "+OK\r\n");
+  ASSERT_EQ(cluster.ask(leader, {"set", "lease", "v", "px", "5000"}), "+OK\r\n");
   cluster.simulation.run_for(milliseconds(250));
   cluster.simulation.unpause(NodeId(follower));
-  const double at_leader = number_in(read(leader, {"pttl", "lease"}));
-  const double at_follower = number_in(read(follower, {"pttl", "lease"}));
+  const double at_leader = number_in(cluster.read(leader, {"pttl", "lease"}));
+  const double at_follower = number_in(cluster.read(follower, {"pttl", "lease"}));
   EXPECT_LE(at_leader, 4'755);
   EXPECT_LE(at_follower, at_leader);
   EXPECT_GT(at_follower, 4'500);
@@ -144,16 +125,12 @@ TEST_F(NodeTime, ALeaderThatWasSuspendedFollows) {
   cluster.simulation.stall_disk(NodeId(old));
   cluster.simulation.run_for(seconds(300));
   ASSERT_TRUE(cluster.set(other, "key", "new"));
-  std::optional<Ticket> ticket;
-  cluster.simulation.poke(NodeId(old), [&] {
-    const std::vector<std::string_view> args{"key"};
-    ticket = cluster.at(old)->node()->read(*state::find_command("get"), 0, args, false);
-  });
+  NodeCluster::Answer read{&cluster, old};
+  cluster.post(old, [&](Node&) { return read.ticket = cluster.at(old)->read({"get", "key"}); });
   cluster.simulation.resume_disk(NodeId(old));
   cluster.simulation.unpause(NodeId(old));
-  ASSERT_TRUE(
-      cluster.run_until([&] { return ticket && cluster.at(old)->replies.contains(*ticket); }));
-  EXPECT_EQ(cluster.at(old)->replies[*ticket], "$3\r\nnew\r\n");
+  ASSERT_TRUE(cluster.run_until([&] { return read.has_come(); }));
+  EXPECT_EQ(read(), "$3\r\nnew\r\n");
   EXPECT_NE(cluster.leader(), old);
 }
 

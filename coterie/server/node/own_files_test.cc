@@ -7,10 +7,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/execution/command_table.h"
 
 namespace coterie::node {
 namespace {
@@ -18,7 +17,7 @@ namespace {
 using ::testing::HasSubstr;
 
 // The helpers concern node 1.
-class CheckedCluster : public testing::NodeCluster {
+class CheckedCluster : public NodeCluster {
  public:
   explicit CheckedCluster(uint64_t nodes = 1, const std::function<void(NodeOptions&)>& change = {},
                           uint64_t seed = 1)
@@ -28,15 +27,10 @@ class CheckedCluster : public testing::NodeCluster {
     options.replica.increments.data_bytes_least = 0;
     options.replica.snapshot_log_bytes = 1u << 30;
     if (change) change(options);
-    for (uint64_t id = 1; id <= nodes; ++id) restart(id);
-    EXPECT_TRUE(run_until([&] { return whole(); }));
+    restart_all();
+    EXPECT_TRUE(becomes_whole());
   }
 
-  void restart(uint64_t id = 1) {
-    if (simulation.running(NodeId(id))) simulation.crash(NodeId(id));
-    simulation.start(NodeId(id));
-    EXPECT_TRUE(run_until([&] { return at(id) != nullptr; }));
-  }
   static std::string value(int key) {
     return "<" + std::to_string(key) + ">" + std::string(500, 'v');
   }
@@ -47,46 +41,29 @@ class CheckedCluster : public testing::NodeCluster {
   void make_files() {
     for (const int count : {20, 1}) {
       write(count);
-      ASSERT_EQ(save(), "+OK\r\n");
+      ASSERT_EQ(save(1), "+OK\r\n");
     }
     write(16);
     simulation.run_for(milliseconds(50));
   }
-  std::string request(const std::function<Ticket(ControlGroup&)>& submit) {
-    Ticket ticket = 0;
-    simulation.poke(NodeId(1), [&] { ticket = submit(*at(1)->node()); });
-    return run_until([&] { return at(1)->replies.contains(ticket); }) ? at(1)->replies[ticket] : "";
-  }
-  // Past the log, unlike ask().
-  std::string read(const std::string& command, const std::vector<std::string_view>& args) {
-    return request([&](ControlGroup& node) {
-      return node.read(*state::find_command(command), 0, args, false);
-    });
-  }
-  std::string save() {
-    return request([](ControlGroup& node) { return *node.save(); });
-  }
   void write_eventually() {
     const std::string key = std::to_string(keys_), text = value(keys_++);
     const std::string_view args[] = {key, text};
-    ASSERT_THAT(request([&](ControlGroup& node) {
-                  return node.write_eventually(*state::find_command("set"), 0, args, {}, "default");
-                }),
+    ASSERT_THAT(ask(1,
+                    [&](Node& node) {
+                      return node.control().write_eventually(*state::find_command("set"), 0, args,
+                                                             {}, "default");
+                    }),
                 ::testing::StartsWith("$"));
-  }
-  std::vector<std::string> files(std::string_view suffix) {
-    std::vector<std::string> names = disk(1).names();
-    std::erase_if(names, [&](const std::string& name) { return !name.ends_with(suffix); });
-    return names;
   }
   uint64_t bytes_of(std::string_view suffix) {
     uint64_t bytes = 0;
-    for (const std::string& name : files(suffix)) bytes += disk(1).content(name).size();
+    for (const std::string& name : files(1, suffix)) bytes += disk(1).content(name).size();
     return bytes;
   }
   void damage(std::string_view suffix, const std::string& text) {
     int hits = 0;
-    for (const std::string& name : files(suffix)) {
+    for (const std::string& name : files(1, suffix)) {
       const std::string content = disk(1).content(name);
       for (size_t at = content.find(text); at != std::string::npos;
            at = content.find(text, at + 1), ++hits)
@@ -96,19 +73,19 @@ class CheckedCluster : public testing::NodeCluster {
   }
   SaveStatus status() { return replica(1)->save_status(); }
   void expect_start_with_all_keys() {
-    restart();
+    restart(1);
     ASSERT_NE(replica(1), nullptr);
     ASSERT_FALSE(replica(1)->raft().hard_state().damaged);
     simulation.heal();
     ASSERT_TRUE(
         run_until([&] { return replica(1)->state().keys() == static_cast<uint64_t>(keys_); }));
-    EXPECT_THAT(ask(1, "get", {"0"}).value_or(""), HasSubstr(value(0)));
+    EXPECT_THAT(ask(1, {"get", "0"}), HasSubstr(value(0)));
   }
   // The sectors of such files that `act` writes into, although they held something.
   int sectors_shared(std::string_view suffix, const std::function<void()>& act) {
     constexpr size_t sector = world::physical_sector_bytes;
     std::map<std::string, std::string> before;
-    for (const std::string& name : files(suffix)) before[name] = disk(1).content(name);
+    for (const std::string& name : files(1, suffix)) before[name] = disk(1).content(name);
     EXPECT_FALSE(before.empty());
     act();
     int shared = 0;
@@ -152,7 +129,7 @@ void for_each_damage(Duration scrub_pause, const std::function<void(CheckedClust
 
 TEST(Scrubbing, AfterSaveTheNodeCanStart) {
   for_each_damage(seconds(1'000),
-                  [](CheckedCluster& cluster) { EXPECT_EQ(cluster.save(), "+OK\r\n"); });
+                  [](CheckedCluster& cluster) { EXPECT_EQ(cluster.save(1), "+OK\r\n"); });
 }
 
 TEST(Scrubbing, AfterACleanStopTheNodeCanStart) {
@@ -170,7 +147,7 @@ TEST(Scrubbing, DamageThatNobodyReadsIsRepaired) {
 TEST(Scrubbing, AnUnreadableSectorCountsEvenIfItIsUnused) {
   CheckedCluster cluster(1, [](NodeOptions& options) { options.replica.scrub_pause = seconds(3); });
   cluster.write(2);
-  for (const std::string& name : cluster.files(".log"))
+  for (const std::string& name : cluster.files(1, ".log"))
     cluster.disk(1).mark_unreadable(name, 60'000, 1);
   EXPECT_TRUE(cluster.run_until(
       [&] { return cluster.status().replaced_files >= 2 && cluster.status().damaged_files == 0; }));
@@ -180,16 +157,15 @@ TEST(Scrubbing, AnUnreadableSectorCountsEvenIfItIsUnused) {
 TEST(Scrubbing, ARepairNeedsNoMajority) {
   CheckedCluster cluster(3);
   // A leader that is cut off would append entries that no snapshot can cover.
-  cluster.simulation.poke(NodeId(1),
-                          [&] { cluster.at(1)->node()->transfer_leadership(NodeId(2)); });
+  cluster.hand_over(1, 2);
   cluster.make_files();
   cluster.simulation.partition({NodeId(1)});
   for (int i = 0; i < 3; ++i) cluster.write_eventually();
-  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  ASSERT_EQ(cluster.save(1), "+OK\r\n");
   cluster.damage(".snap", "<3>");
   cluster.damage(".log", "<36>");
   cluster.damage(".eventual", "<38>");
-  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  ASSERT_EQ(cluster.save(1), "+OK\r\n");
   EXPECT_EQ(cluster.status().replaced_files, 3u);
   cluster.expect_start_with_all_keys();
 }
@@ -202,7 +178,7 @@ TEST(Scrubbing, SaveFailsWhileThereIsNoRoomForTheRepair) {
   cluster.disk(1).on_effect([&](const sim::DiskEffect& effect) {
     if (effect.to.ends_with(".snap")) cluster.disk(1).set_capacity(0);
   });
-  EXPECT_THAT(cluster.save(), HasSubstr(".snap is damaged"));
+  EXPECT_THAT(cluster.save(1), HasSubstr(".snap is damaged"));
   EXPECT_TRUE(cluster.status().failed);
   cluster.disk(1).on_effect({});
   cluster.disk(1).set_capacity(1u << 30);
@@ -214,8 +190,8 @@ TEST(Scrubbing, ALackOfDescriptorsIsNoDamage) {
   CheckedCluster cluster;
   cluster.make_files();
   cluster.disk(1).fail_next(sim::DiskOperation::read, Fault::timed_out);
-  EXPECT_THAT(cluster.save(), HasSubstr("cannot be checked now"));
-  EXPECT_EQ(cluster.save(), "+OK\r\n");
+  EXPECT_THAT(cluster.save(1), HasSubstr("cannot be checked now"));
+  EXPECT_EQ(cluster.save(1), "+OK\r\n");
   EXPECT_EQ(cluster.status().replaced_files, 0u);
 }
 
@@ -230,11 +206,11 @@ TEST(Scrubbing, FilesThatComeAndGoAreNotTakenForDamaged) {
         },
         seed);
     for (int i = 1; i <= 60; ++i) {
-      cluster.simulation.poke(NodeId(1), [&] { (void)cluster.at(1)->node()->save(); });
+      cluster.simulation.poke(NodeId(1), [&] { (void)cluster.control(1).save(); });
       cluster.write(1);
       ASSERT_TRUE(cluster.set(1, "large", std::string(i % 25 == 0 ? 600'000 : 3'000, 'l')));
       ASSERT_EQ(cluster.status().damaged_files + cluster.status().replaced_files, 0u);
-      if (i == 20) cluster.restart();
+      if (i == 20) cluster.restart(1);
     }
     EXPECT_GT(cluster.status().scrub_rounds, 3u);
   }
@@ -254,7 +230,7 @@ TEST(Scrubbing, PowerCutsDuringChecksAndRepairsLoseNothing) {
     for (int cut = 0; cut < 12 && !HasFatalFailure(); ++cut) {
       cluster.write(1 + static_cast<int>(random.below(5)));
       cluster.write_eventually();
-      cluster.simulation.poke(NodeId(1), [&] { (void)cluster.at(1)->node()->save(); });
+      cluster.simulation.poke(NodeId(1), [&] { (void)cluster.control(1).save(); });
       // A read that fails only once starts a repair, and leaves the old file good for a start.
       const uint64_t failing = cluster.disk(1).counters().completed + random.below(40);
       cluster.run_until([&] { return cluster.disk(1).counters().completed >= failing; },
@@ -270,18 +246,16 @@ TEST(LostValues, TheirKeysAreNamedAndNoScriptMeetsThem) {
   CheckedCluster cluster(1, with_cold_values);
   cluster.make_files();
   cluster.damage(".values", "<7>");
-  EXPECT_THAT(cluster.request([&](ControlGroup& /*control*/) {
-    return cluster.at(1)->whole_node().read_backup(1, {BackupRequest::Kind::snapshot});
-  }),
-              HasSubstr("delete the key \"7\" in database 0\r\n"));
-  EXPECT_THAT(cluster.simulation.log_lines(),
-              ::testing::Contains(
-                  ::testing::Field(&sim::LogLine::text, HasSubstr("keys: \"7\" in database 0"))));
-  const std::vector<std::string_view> script = {"return redis.call('append', 7, 'x')", "0"};
-  EXPECT_THAT(cluster.ask(1, "eval", script).value_or(""), HasSubstr("damaged"));
-  EXPECT_EQ(cluster.ask(1, "del", {"7"}), ":1\r\n");
+  EXPECT_THAT(
+      cluster.ask(1,
+                  [](Node& node) { return node.read_backup(1, {BackupRequest::Kind::snapshot}); }),
+      HasSubstr("delete the key \"7\" in database 0\r\n"));
+  EXPECT_GT(cluster.lines_with("keys: \"7\" in database 0"), 0);
+  const CommandWords script{"eval", "return redis.call('append', 7, 'x')", "0"};
+  EXPECT_THAT(cluster.ask(script), HasSubstr("damaged"));
+  EXPECT_EQ(cluster.ask(1, {"del", "7"}), ":1\r\n");
   cluster.simulation.run_for(milliseconds(100));
-  EXPECT_EQ(cluster.ask(1, "eval", script), ":1\r\n");
+  EXPECT_EQ(cluster.ask(script), ":1\r\n");
 }
 
 TEST(LostValues, OnlyTheScriptsThatMeetThemAreStoppedAlsoAtReplay) {
@@ -291,18 +265,18 @@ TEST(LostValues, OnlyTheScriptsThatMeetThemAreStoppedAlsoAtReplay) {
     cluster.damage(".values", "<7>");
     const auto append = [&](std::string_view key) {
       const char* script = "redis.call('incr', 'runs') return redis.pcall('append', ARGV[1], 'x')";
-      return cluster.ask(1, "eval", {script, "0", key}).value_or("");
+      return cluster.ask(1, {"eval", script, "0", key});
     };
-    ASSERT_THAT(cluster.read("get", {"7"}), HasSubstr("damaged"));
+    ASSERT_THAT(cluster.read(1, {"get", "7"}), HasSubstr("damaged"));
     EXPECT_EQ(append("8"), ":504\r\n");
     EXPECT_THAT(append("7"), HasSubstr("damaged"));
-    EXPECT_EQ(cluster.ask(1, "eval", {"redis.call('rename', 7, 'moved') return 1", "0"}), ":1\r\n");
+    EXPECT_EQ(cluster.ask(1, {"eval", "redis.call('rename', 7, 'moved') return 1", "0"}), ":1\r\n");
     EXPECT_THAT(append("moved"), HasSubstr("damaged"));
     if (is_whole_again) cluster.damage(".values", "=7>");  // the same bit
-    cluster.restart();
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
-    EXPECT_EQ(cluster.ask(1, "get", {"runs"}), "$1\r\n1\r\n");
-    EXPECT_THAT(cluster.read("get", {"moved"}), HasSubstr(is_whole_again ? "<7>" : "damaged"));
+    cluster.restart(1);
+    ASSERT_TRUE(cluster.becomes_whole());
+    EXPECT_EQ(cluster.ask(1, {"get", "runs"}), "$1\r\n1\r\n");
+    EXPECT_THAT(cluster.read(1, {"get", "moved"}), HasSubstr(is_whole_again ? "<7>" : "damaged"));
     EXPECT_THAT(append("moved"), HasSubstr(is_whole_again ? ":504" : "damaged"));
   }
 }
@@ -312,18 +286,16 @@ TEST(LostValues, AScriptMayBeTheFirstToMeetOne) {
     CheckedCluster cluster(1, with_cold_values);
     cluster.make_files();
     cluster.damage(".values", "<7>");
-    const std::string loaded = cluster.request([](ControlGroup& node) {
-      const std::string_view words[] = {"script", "load", "return #redis.call('get', ARGV[1])"};
-      return node.write(*state::command_table().find(words), 0, std::span(words).last(1));
-    });
+    const std::string loaded =
+        cluster.ask({"script", "load", "return #redis.call('get', ARGV[1])"});
     ASSERT_THAT(loaded, ::testing::StartsWith("$40"));
     const std::string sha = loaded.substr(5, 40);
-    const auto reply =
-        writes ? cluster.ask(1, "eval", {"redis.call('append', KEYS[1], 1)", "1", "7"}).value_or("")
-               : cluster.read("evalsha_ro", {sha, "0", "7"});
+    const auto reply = writes
+                           ? cluster.ask(1, {"eval", "redis.call('append', KEYS[1], 1)", "1", "7"})
+                           : cluster.read(1, {"evalsha_ro", sha, "0", "7"});
     EXPECT_THAT(reply, HasSubstr("damaged"));
-    EXPECT_EQ(cluster.read("evalsha_ro", {sha, "0", "8"}), ":503\r\n");
-    EXPECT_EQ(cluster.ask(1, "del", {"7"}), ":1\r\n");
+    EXPECT_EQ(cluster.read(1, {"evalsha_ro", sha, "0", "8"}), ":503\r\n");
+    EXPECT_EQ(cluster.ask(1, {"del", "7"}), ":1\r\n");
   }
 }
 
@@ -335,32 +307,26 @@ TEST(LostValues, AnyWriteMayBeTheFirstToMeetOne) {
   for (const auto& words : writes) {
     SCOPED_TRACE(words[0]);
     CheckedCluster cluster(1, with_cold_values);
-    cluster.ask(1, "rpush", {"numbers", "6", "7"});
+    cluster.ask(1, {"rpush", "numbers", "6", "7"});
     cluster.make_files();
     cluster.damage(".values", "<7>");
-    ASSERT_THAT(
-        cluster.ask(1, std::string(words[0]), {words.begin() + 1, words.end()}).value_or(""),
-        HasSubstr("damaged"));
-    cluster.restart();
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
-    EXPECT_EQ(cluster.ask(1, "append", {"8", "x"}), ":504\r\n");
-    EXPECT_EQ(cluster.ask(1, "del", {"7", "sorted"}), ":1\r\n");
+    ASSERT_THAT(cluster.ask(words), HasSubstr("damaged"));
+    cluster.restart(1);
+    ASSERT_TRUE(cluster.becomes_whole());
+    EXPECT_EQ(cluster.ask(1, {"append", "8", "x"}), ":504\r\n");
+    EXPECT_EQ(cluster.ask(1, {"del", "7", "sorted"}), ":1\r\n");
   }
 }
 
 TEST(LostValues, AReadThatCannotForeseeOneGetsAnError) {
   CheckedCluster cluster(1, with_cold_values);
   for (int id = 1; id <= 30; ++id)
-    cluster.ask(1, "xadd", {"events", std::to_string(id), "body", CheckedCluster::value(id)});
-  ASSERT_EQ(cluster.save(), "+OK\r\n");
+    cluster.ask(1, {"xadd", "events", std::to_string(id), "body", CheckedCluster::value(id)});
+  ASSERT_EQ(cluster.save(1), "+OK\r\n");
   cluster.damage(".values", "<10>");
-  EXPECT_THAT(cluster.request([](ControlGroup& node) {
-    const std::string_view words[] = {"xinfo", "stream", "events", "full"};
-    return node.read(*state::command_table().find(words), 0, std::span(words).last(2), false);
-  }),
-              HasSubstr("damaged"));
-  EXPECT_THAT(cluster.read("xrange", {"events", "1", "1"}), HasSubstr("<1>"));
-  EXPECT_EQ(cluster.ask(1, "del", {"events"}), ":1\r\n");
+  EXPECT_THAT(cluster.read(1, {"xinfo", "stream", "events", "full"}), HasSubstr("damaged"));
+  EXPECT_THAT(cluster.read(1, {"xrange", "events", "1", "1"}), HasSubstr("<1>"));
+  EXPECT_EQ(cluster.ask(1, {"del", "events"}), ":1\r\n");
 }
 
 TEST(LostValues, AnIndexWaitsForTheirDeletionAndHoldsNothingUp) {
@@ -368,31 +334,31 @@ TEST(LostValues, AnIndexWaitsForTheirDeletionAndHoldsNothingUp) {
   // More than FT.CREATE indexes by itself.
   const char* fill =
       "for i = 1, 600 do redis.call('hset', i, 'body', '<' .. i .. '>' .. ('v '):rep(800)) end";
-  cluster.ask(1, "eval", {fill, "0"});
-  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  cluster.ask(1, {"eval", fill, "0"});
+  ASSERT_EQ(cluster.save(1), "+OK\r\n");
   cluster.damage(".values", "<1>");
-  ASSERT_EQ(cluster.ask(1, "ft.create", {"all", "SCHEMA", "body", "TEXT"}), "+OK\r\n");
+  ASSERT_EQ(cluster.ask(1, {"ft.create", "all", "SCHEMA", "body", "TEXT"}), "+OK\r\n");
   const auto is_built = [&] { return !state::is_indexing(cluster.replica(1)->state().data()); };
   for (int run = 0; run < 2; ++run) {
     cluster.simulation.run_for(seconds(1));
     ASSERT_TRUE(cluster.set(1, "other", "1"));
     EXPECT_FALSE(is_built());
-    cluster.restart();
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    cluster.restart(1);
+    ASSERT_TRUE(cluster.becomes_whole());
   }
-  EXPECT_EQ(cluster.ask(1, "del", {"1"}), ":1\r\n");
+  EXPECT_EQ(cluster.ask(1, {"del", "1"}), ":1\r\n");
   ASSERT_TRUE(cluster.run_until(is_built));
-  EXPECT_THAT(cluster.read("ft.search", {"all", "*", "NOCONTENT"}), HasSubstr(":599\r\n"));
+  EXPECT_THAT(cluster.read(1, {"ft.search", "all", "*", "NOCONTENT"}), HasSubstr(":599\r\n"));
 }
 
 TEST(LostValues, AHashWhoseFieldExpiresHoldsNothingUp) {
   CheckedCluster cluster(1, with_cold_values);
   for (const int key : {1, 2}) {
     const std::string name = std::to_string(key);
-    cluster.ask(1, "hset", {name, "brief", "1", "body", CheckedCluster::value(key)});
-    ASSERT_EQ(cluster.ask(1, "hexpire", {name, "5", "FIELDS", "1", "brief"}), "*1\r\n:1\r\n");
+    cluster.ask(1, {"hset", name, "brief", "1", "body", CheckedCluster::value(key)});
+    ASSERT_EQ(cluster.ask(1, {"hexpire", name, "5", "FIELDS", "1", "brief"}), "*1\r\n:1\r\n");
   }
-  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  ASSERT_EQ(cluster.save(1), "+OK\r\n");
   cluster.damage(".values", "<1>");
   const Index before = cluster.replica(1)->state().applied();
   cluster.simulation.run_for(seconds(7));
@@ -401,23 +367,19 @@ TEST(LostValues, AHashWhoseFieldExpiresHoldsNothingUp) {
     ASSERT_TRUE(cluster.set(1, "other", "1"));
     const state::Keyspace& keys = cluster.replica(1)->state().data().keyspace;
     EXPECT_FALSE(keys.find(0, state::KeyPlace("2"), 0)->has_field_deadlines());
-    EXPECT_THAT(cluster.read("hget", {"1", "body"}), HasSubstr("damaged"));
-    cluster.restart();
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    EXPECT_THAT(cluster.read(1, {"hget", "1", "body"}), HasSubstr("damaged"));
+    cluster.restart(1);
+    ASSERT_TRUE(cluster.becomes_whole());
   }
-  EXPECT_EQ(cluster.ask(1, "expire", {"1", "1000"}), ":1\r\n");
-  EXPECT_EQ(cluster.ask(1, "del", {"1"}), ":1\r\n");
+  EXPECT_EQ(cluster.ask(1, {"expire", "1", "1000"}), ":1\r\n");
+  EXPECT_EQ(cluster.ask(1, {"del", "1"}), ":1\r\n");
 }
 
 // The value of the key "7" is damaged after these writes have been acknowledged.
-void lose_value_behind(CheckedCluster& cluster,
-                       const std::vector<std::vector<std::string_view>>& writes) {
+void lose_value_behind(CheckedCluster& cluster, const std::vector<CommandWords>& writes) {
   cluster.make_files();
-  for (const auto& words : writes) {
-    ASSERT_THAT(
-        cluster.ask(1, std::string(words[0]), {words.begin() + 1, words.end()}).value_or("-"),
-        ::testing::Not(::testing::StartsWith("-")));
-  }
+  for (const CommandWords& write : writes)
+    ASSERT_THAT(cluster.ask(write), ::testing::ContainsRegex("^[+:$]"));
   cluster.simulation.crash(NodeId(1));
   cluster.damage(".values", "<7>");
   cluster.simulation.start(NodeId(1));
@@ -435,23 +397,22 @@ TEST(LostValues, AReplayLosesOnlyWhatWasComputedFromThem) {
                               {"set", "new", "1"},
                               {"eval", "return redis.call('incr', 'new')", "0"}});
   for (int run = 0; run < 2; ++run) {
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    ASSERT_TRUE(cluster.becomes_whole());
     for (const std::string_view key : {"7", "mixed", "later", "maybe"}) {
       for (const char* command : {"get", "strlen", "type", "exists"})
-        EXPECT_THAT(cluster.read(command, {key}), HasSubstr("damaged")) << command << " " << key;
+        EXPECT_THAT(cluster.read(1, {command, key}), HasSubstr("damaged")) << command << " " << key;
     }
-    EXPECT_EQ(cluster.read("strlen", {"8"}), ":504\r\n");
-    EXPECT_EQ(cluster.read("get", {"new"}), "$1\r\n2\r\n");
-    EXPECT_THAT(cluster.ask(1, "setnx", {"maybe", "1"}).value_or(""), HasSubstr("damaged"));
+    EXPECT_EQ(cluster.read(1, {"strlen", "8"}), ":504\r\n");
+    EXPECT_EQ(cluster.read(1, {"get", "new"}), "$1\r\n2\r\n");
+    EXPECT_THAT(cluster.ask(1, {"setnx", "maybe", "1"}), HasSubstr("damaged"));
     ASSERT_TRUE(cluster.run_until([&] { return cluster.status().made > 0 || run > 0; }));
     if (run == 0)
-      cluster.damage(".values", "=7>"), cluster.restart();  // the old value must not return
+      cluster.damage(".values", "=7>"), cluster.restart(1);  // the old value must not return
   }
-  EXPECT_THAT(cluster.simulation.log_lines(),
-              ::testing::Contains(::testing::Field(&sim::LogLine::text, HasSubstr("\"later\""))));
-  EXPECT_EQ(cluster.ask(1, "del", {"7", "mixed", "later"}), ":3\r\n");
+  EXPECT_GT(cluster.lines_with("\"later\""), 0);
+  EXPECT_EQ(cluster.ask(1, {"del", "7", "mixed", "later"}), ":3\r\n");
   ASSERT_TRUE(cluster.set(1, "maybe", "1"));
-  EXPECT_EQ(cluster.ask(1, "incr", {"maybe"}), ":2\r\n");
+  EXPECT_EQ(cluster.ask(1, {"incr", "maybe"}), ":2\r\n");
 }
 
 TEST(LostValues, AReplayInDoubtNeedsAFlag) {
@@ -459,31 +420,29 @@ TEST(LostValues, AReplayInDoubtNeedsAFlag) {
   const char* script = "return redis.call('set', KEYS[1], redis.call('get', ARGV[1]))";
   lose_value_behind(cluster,
                     {{"eval", script, "1", "first", "7"}, {"eval", script, "1", "second", "8"}});
-  ASSERT_TRUE(
-      cluster.run_until([&] { return cluster.simulation.stop_reason(NodeId(1)).has_value(); }));
-  EXPECT_THAT(*cluster.simulation.stop_reason(NodeId(1)), HasSubstr("--tiering-accept-loss"));
+  ASSERT_THAT(cluster.await_stop(1), HasSubstr("--tiering-accept-loss"));
   cluster.options.replica.tiering.accepts_loss = true;
-  cluster.restart();
+  cluster.restart(1);
   ASSERT_TRUE(cluster.run_until([&] { return cluster.whole() && cluster.status().made > 0; }));
   cluster.options.replica.tiering.accepts_loss = false;
-  cluster.restart();
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
-  EXPECT_THAT(cluster.read("get", {"first"}), HasSubstr("damaged"));
-  EXPECT_THAT(cluster.read("get", {"second"}), HasSubstr("<8>"));
+  cluster.restart(1);
+  ASSERT_TRUE(cluster.becomes_whole());
+  EXPECT_THAT(cluster.read(1, {"get", "first"}), HasSubstr("damaged"));
+  EXPECT_THAT(cluster.read(1, {"get", "second"}), HasSubstr("<8>"));
 }
 
 TEST(LostValues, ABlockThatOnlyExpiryOrAnIndexReadsHoldsNothingUp) {
   CheckedCluster cluster(1, with_cold_values);
-  cluster.ask(1, "ft.create", {"all", "SCHEMA", "1", "TEXT", "600", "TEXT"});
+  cluster.ask(1, {"ft.create", "all", "SCHEMA", "1", "TEXT", "600", "TEXT"});
   const char* fill =
       "for i = 1, 600 do redis.call('hset', 'h', i, '<' .. i .. '>' .. ('v'):rep(2000)) end";
-  cluster.ask(1, "eval", {fill, "0"});
-  ASSERT_EQ(cluster.ask(1, "hexpire", {"h", "5", "FIELDS", "1", "600"}), "*1\r\n:1\r\n");
-  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  cluster.ask(1, {"eval", fill, "0"});
+  ASSERT_EQ(cluster.ask(1, {"hexpire", "h", "5", "FIELDS", "1", "600"}), "*1\r\n:1\r\n");
+  ASSERT_EQ(cluster.save(1), "+OK\r\n");
   cluster.damage(".values", "<1>");
   cluster.simulation.run_for(seconds(7));
-  EXPECT_THAT(cluster.ask(1, "hset", {"h", "600", "new"}).value_or(""), HasSubstr("damaged"));
-  EXPECT_EQ(cluster.ask(1, "del", {"h"}), ":1\r\n");
+  EXPECT_THAT(cluster.ask(1, {"hset", "h", "600", "new"}), HasSubstr("damaged"));
+  EXPECT_EQ(cluster.ask(1, {"del", "h"}), ":1\r\n");
 }
 
 TEST(LostValues, AReadThatIsBrokenOffLetsGoOfWhatItHeld) {
@@ -512,7 +471,7 @@ TEST(WideSectors, TheLogSharesNoneFromTheUpgradeOn) {
   };
   EXPECT_GT(shared_by_writes(), 10) << "the older version must be able to read it";
   cluster.options.replica.feature_level = feature_level_known;
-  cluster.restart();
+  cluster.restart(1);
   ASSERT_TRUE(
       cluster.run_until([&] { return cluster.replica(1)->state().has(Feature::baseline); }));
   EXPECT_EQ(shared_by_writes(), 0);
@@ -522,10 +481,10 @@ TEST(WideSectors, TheLogSharesNoneFromTheUpgradeOn) {
                              [](const std::string& name) { return name.ends_with(".snap"); });
   cluster.simulation.start(NodeId(1));
   ASSERT_TRUE(cluster.run_until([&] { return cluster.replica(1)->state().applied() > Index(); }));
-  const std::string segment = std::ranges::max(cluster.files(".log"));
+  const std::string segment = std::ranges::max(cluster.files(1, ".log"));
   cluster.write(1);
   cluster.simulation.run_for(milliseconds(50));
-  EXPECT_EQ(std::ranges::max(cluster.files(".log")), segment)
+  EXPECT_EQ(std::ranges::max(cluster.files(1, ".log")), segment)
       << "a narrow batch would have ended the segment";
   cluster.expect_start_with_all_keys();
 }
@@ -536,9 +495,9 @@ TEST(WideSectors, ValueFilesShareNone) {
   for (int i = 0; i < 20; ++i) {
     EXPECT_EQ(cluster.sectors_shared(".values",
                                      [&] {
-                                       if (i == 10) cluster.restart();
+                                       if (i == 10) cluster.restart(1);
                                        cluster.write(1);
-                                       cluster.save();
+                                       cluster.save(1);
                                      }),
               0);
   }
@@ -553,10 +512,10 @@ TEST(WideSectors, TheBacklogSharesNoneAndDropsItsPadding) {
   for (int run = 0; run < 2; ++run) {
     for (int i = 0; i < 10; ++i)
       EXPECT_EQ(cluster.sectors_shared(".eventual", [&] { cluster.write_eventually(); }), 0);
-    cluster.restart();
+    cluster.restart(1);
     cluster.simulation.run_for(seconds(3));
   }
-  EXPECT_LT(cluster.bytes_of(cluster.files(".eventual").back()), 8'000u);
+  EXPECT_LT(cluster.bytes_of(cluster.files(1, ".eventual").back()), 8'000u);
   cluster.expect_start_with_all_keys();
 }
 

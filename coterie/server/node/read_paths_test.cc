@@ -19,8 +19,7 @@ TEST(ReadLeases, SaveRoundsAtEveryNodeAndOutliveAHandover) {
   for (uint64_t id = 1; id <= 3; ++id)
     EXPECT_GT(run.cluster.replica(id)->leased_rounds(), 100u) << id;
   const uint64_t leader = run.cluster.leader(), next = 1 + leader % 3;
-  run.cluster.simulation.poke(
-      NodeId(leader), [&] { run.cluster.at(leader)->node()->transfer_leadership(NodeId(next)); });
+  run.cluster.hand_over(leader, next);
   run.run_for(milliseconds(250));
   EXPECT_EQ(run.cluster.leader(), next);
   const uint64_t saved = run.cluster.replica(next)->leased_rounds();
@@ -54,8 +53,7 @@ TEST(ReadLeases, ANewLeaderUsesNoneBeforeItHasCommitted) {
   LeaseRun run(1);
   const uint64_t leader = run.cluster.leader(), next = 1 + leader % 3;
   const Replica& successor = *run.cluster.replica(next);
-  run.cluster.simulation.poke(
-      NodeId(leader), [&] { run.cluster.at(leader)->node()->transfer_leadership(NodeId(next)); });
+  run.cluster.hand_over(leader, next);
   run.cluster.run_until([&] { return successor.raft().role() == raft::Role::leader; });
   for (uint64_t id = 1; id <= 3; ++id) run.cluster.simulation.stall_disk(NodeId(id));
   for (int i = 0; i < 10; ++i) {
@@ -80,33 +78,34 @@ class PipelinedReads : public ::testing::Test {
 TEST_F(PipelinedReads, KeepTheirPlacesAndOnlyALastOneEntersTheLog) {
   for (uint64_t id = 1; id <= 3; ++id) {
     const uint64_t before = requests_in_log(id);
-    MixedPipeline pipeline(cluster, id,
-                           {{"exists", "n"},
-                            {"incr", "n"},
-                            {"get", "n"},
-                            {"strlen", "n"},
-                            {"del", "n"},
-                            {"exists", "n"},
-                            {"strlen", "n"}});
-    EXPECT_THAT(pipeline.replies(), ::testing::ElementsAre(":0\r\n", ":1\r\n", "$1\r\n1\r\n",
-                                                           ":1\r\n", ":1\r\n", ":0\r\n", ":0\r\n"));
+    const auto pipeline = send_pipeline(cluster, id,
+                                        {{"exists", "n"},
+                                         {"incr", "n"},
+                                         {"get", "n"},
+                                         {"strlen", "n"},
+                                         {"del", "n"},
+                                         {"exists", "n"},
+                                         {"strlen", "n"}});
+    EXPECT_THAT(cluster.await_all(pipeline),
+                ::testing::ElementsAre(":0\r\n", ":1\r\n", "$1\r\n1\r\n", ":1\r\n", ":1\r\n",
+                                       ":0\r\n", ":0\r\n"));
     EXPECT_EQ(requests_in_log(id) - before, 3u);
   }
 }
 
 TEST_F(PipelinedReads, GoThroughTheLogWhenTheirRepliesMayBeLarge) {
-  ASSERT_EQ(cluster.ask(1, "setrange", {"large", "3999999", "x"}), ":4000000\r\n");
+  ASSERT_EQ(cluster.ask(1, {"setrange", "large", "3999999", "x"}), ":4000000\r\n");
   const uint64_t before = requests_in_log(1);
-  MixedPipeline pipeline(cluster, 1,
-                         std::vector<std::vector<std::string_view>>(200, {"strlen", "large"}));
-  EXPECT_THAT(pipeline.replies(), ::testing::Each(":4000000\r\n"));
+  const auto pipeline =
+      send_pipeline(cluster, 1, std::vector<CommandWords>(200, {"strlen", "large"}));
+  EXPECT_THAT(cluster.await_all(pipeline), ::testing::Each(":4000000\r\n"));
   EXPECT_GT(requests_in_log(1) - before, 100u);
 }
 
 TEST_F(PipelinedReads, EndWithoutAMajority) {
   cluster.simulation.partition({NodeId(1)});
-  MixedPipeline pipeline(cluster, 1, {{"get", "n"}, {"incr", "n"}});
-  EXPECT_THAT(pipeline.replies()[0], ::testing::StartsWith("-CLUSTERDOWN not executed"));
+  const auto pipeline = send_pipeline(cluster, 1, {{"get", "n"}, {"incr", "n"}});
+  EXPECT_THAT(cluster.await_all(pipeline)[0], ::testing::StartsWith("-CLUSTERDOWN not executed"));
   EXPECT_EQ(cluster.replica(1)->pending_bytes(), 0u);
 }
 

@@ -1,21 +1,18 @@
 // The order in which a replica applies entries and hands out what they bring.
-#include <memory>
 #include <string>
 #include <vector>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/base/codec.h"
-#include "coterie/server/host/testing/node_test_util.h"
-#include "coterie/server/node/replica/replica.h"
+#include "coterie/server/host/testing/lone_replica_test_util.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::node::testing {
 namespace {
 
-Entry stamp_entry(uint64_t index) {
+Entry leaders_stamp(uint64_t index) {
   PayloadBuilder body;
   reserve_entry_header(body);
   return seal_entry({.group = ReplicaOptions().raft.group,
@@ -28,49 +25,16 @@ Entry stamp_entry(uint64_t index) {
                     body);
 }
 
-class OneReplica : public ::testing::Test {
+class OneReplica : public LoneReplicaTest {
  protected:
   void start() {
-    ASSERT_TRUE(log.open());
-    log.write_identity({bootstrap.cluster, NodeId(1), own, to_wire(bootstrap).text()},
-                       [](const Result<void>& done) { ASSERT_TRUE(done); });
-    disk.run_completions();
-    options.raft.node = NodeId(1);
-    options.raft.replica = own;
+    ASSERT_NO_FATAL_FAILURE(found());
     const auto published = [this](const Payload&, const Payload& message) {
       messages.emplace_back(message.view());
     };
-    replica = Replica::start(io, log, {}, {}, bootstrap, options, {.published = published});
-  }
-  void turns(int count, Duration each) {
-    for (int i = 0; i < count; ++i) {
-      world.pass(each);
-      replica->end_turn();
-      disk.run_completions();
-    }
-  }
-  template <class Body>
-  void receive(Body body) {
-    raft::Message message;
-    message.from_node = NodeId(2);
-    message.from = other;
-    message.to_node = NodeId(1);
-    message.to = own;
-    message.term = Term(1);
-    message.body = std::move(body);
-    replica->on_message(NodeId(2), std::move(message));
+    replica = Replica::start(io, *log, {}, {}, bootstrap, options, {.published = published});
   }
 
-  const ReplicaId own{{0, 9}}, other{{0, 2}};
-  sim::SimDisk disk{1};
-  StillWorld world{disk};
-  GroupIo io{world};
-  BootstrapRecord bootstrap{{{1, 1}}, {{{NodeId(1), own, true}}}};
-  store::Log log{disk, store::LogOptions{.segment_bytes = 64u << 10},
-                 [this](uint64_t number) { replica->on_durable(number); },
-                 [](const Error& error) { ADD_FAILURE() << error.message; }};
-  ReplicaOptions options;
-  std::unique_ptr<Replica> replica;
   std::vector<std::string> messages;
 };
 
@@ -95,22 +59,22 @@ TEST_F(OneReplica, EntriesThatWaitToBeAppliedAreDroppedForASnapshot) {
   ASSERT_NO_FATAL_FAILURE(start());
   raft::Append append;
   for (uint64_t index = 1; index <= committed; ++index)
-    append.entries.push_back(stamp_entry(index).bytes);
+    append.entries.push_back(leaders_stamp(index).bytes);
   append.commit = Index(committed);
-  receive(append);
+  receive(1, append);
   turns(10, milliseconds(1));
   ASSERT_EQ(replica->raft().commit(), Index(committed));
 
   state::State ahead;
   state::ApplyEffects effects;
-  ahead.apply(stamp_entry(snapshot_index), effects);
+  ahead.apply(leaders_stamp(snapshot_index), effects);
   std::string body;
   state::SnapshotSource source(ahead);
   while (const auto piece = source.next(4'096)) body += piece->view();
-  receive(raft::SnapshotChunk{{Index(snapshot_index), Term(1), bootstrap.membership, 77},
-                              0,
-                              body.size(),
-                              Payload::copy_of(body)});
+  receive(1, raft::SnapshotChunk{{Index(snapshot_index), Term(1), bootstrap.membership, 77},
+                                 0,
+                                 body.size(),
+                                 Payload::copy_of(body)});
   while (replica->state().applied() != Index(snapshot_index)) {
     ASSERT_LT(replica->state().applied(), Index(committed)) << "no entry waits any more";
     turns(1, milliseconds(1));

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/state/containers/reclaim.h"
 
 namespace coterie::node::testing {
@@ -11,9 +11,8 @@ namespace {
 
 // What was dropped is freed a little at a time also when nobody writes any more.
 TEST(Replica, FreesWhatWasDroppedWhileItIsIdle) {
-  state::reclaim_all();
   NodeCluster cluster(1);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  ASSERT_TRUE(cluster.elects());
   cluster.fill(1, 3);
   cluster.simulation.run_for(seconds(2));
   ASSERT_EQ(state::reclaim_backlog(), 0u);

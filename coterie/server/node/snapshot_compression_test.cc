@@ -7,7 +7,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/features.h"
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/tools/sim/run_length_codec.h"
 
@@ -79,16 +79,13 @@ class CompressingCluster : public ::testing::Test {
     cluster.options.replica.codec = &sim::run_length_codec();
     cluster.options.replica.feature_level = level;
     for (uint64_t id = 1; id <= 3; ++id) cluster.simulation.wipe(NodeId(id));
-    for (uint64_t id = 1; id <= 3; ++id) cluster.simulation.start(NodeId(id));
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    cluster.start_all();
+    ASSERT_TRUE(cluster.becomes_whole());
   }
   // Of the snapshot that a node makes now, of two megabytes of zeros.
   size_t saved_bytes(uint64_t id) {
     EXPECT_TRUE(cluster.set(id, "zeros", std::string(2u << 20, '\0')));
-    std::optional<Ticket> ticket;
-    cluster.simulation.poke(NodeId(id), [&] { ticket = cluster.at(id)->node()->save(); });
-    EXPECT_TRUE(
-        cluster.run_until([&] { return ticket && cluster.at(id)->replies.contains(*ticket); }));
+    EXPECT_EQ(cluster.save(id), cluster.ok);
     const Index index = cluster.replica(id)->raft().snapshot().index;
     return cluster.disk(id).content(store::snapshot_name(index)).size();
   }
@@ -103,7 +100,7 @@ TEST_F(CompressingCluster, DoesNotCompressBelowItsLevel) {
 
 TEST_F(CompressingCluster, DoesNotCompressWhenItIsSwitchedOff) {
   start(feature_level_known);
-  cluster.at(1)->node()->set_parameters({.snapshot_compression = false});
+  cluster.control(1).set_parameters({.snapshot_compression = false});
   EXPECT_GT(saved_bytes(1), 2u << 20);
   EXPECT_LT(saved_bytes(2), 100'000u);
 }
@@ -111,7 +108,7 @@ TEST_F(CompressingCluster, DoesNotCompressWhenItIsSwitchedOff) {
 TEST_F(CompressingCluster, TheLeaderSeesProgressWithinAChunk) {
   start(feature_level_known);
   cluster.simulation.wipe(NodeId(3));
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  ASSERT_TRUE(cluster.elects());
   const uint64_t leader = cluster.leader();
   cluster.fill(leader, 5);
   saved_bytes(leader);
@@ -125,7 +122,7 @@ TEST_F(CompressingCluster, TheLeaderSeesProgressWithinAChunk) {
     const auto* reply = message ? std::get_if<raft::SnapshotReply>(&message->body) : nullptr;
     if (reply != nullptr && reply->next_offset_bytes > 0) reported.insert(reply->next_offset_bytes);
   });
-  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  EXPECT_TRUE(cluster.becomes_whole());
   cluster.simulation.on_frame({});
   EXPECT_GE(reported.size(), 2u);
 }

@@ -6,10 +6,10 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/lone_replica_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/server/node/replica/replica.h"
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::node::testing {
@@ -23,11 +23,11 @@ raft::SnapshotPoint point_of(NodeCluster& cluster, uint64_t node) {
 class Behind : public ::testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+    ASSERT_TRUE(cluster.elects());
     cluster.fill(1, 3, "early");
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
+    ASSERT_TRUE(cluster.comes_to_agree());
     cluster.simulation.crash(NodeId(3));
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+    ASSERT_TRUE(cluster.elects());
     cluster.fill(1, 60);
     ASSERT_TRUE(cluster.run_until(
         [&] { return cluster.leader() != 0 && point_of(cluster, cluster.leader()).index; }));
@@ -48,8 +48,7 @@ TEST_F(Behind, IsBroughtForwardWithTheSnapshotsStamp) {
   for (const uint64_t node : {3u, 1u}) {
     const raft::SnapshotPoint before = point_of(cluster, node);
     EXPECT_GT(before.stamp_ms, 0);
-    cluster.simulation.crash(NodeId(node));
-    cluster.simulation.start(NodeId(node));
+    cluster.restart(node);
     EXPECT_EQ(point_of(cluster, node), before) << "node " << node;
   }
 }
@@ -71,21 +70,11 @@ TEST_F(Behind, DownBetweenTheSnapshotAndTheReset) {
   EXPECT_EQ(cluster.replica(3)->raft().last_index(), index);
   EXPECT_EQ(cluster.replica(3)->state().applied(), index);
   EXPECT_FALSE(cluster.replica(3)->raft().hard_state().damaged);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
-  cluster.simulation.crash(NodeId(3), {.kind = sim::CrashKind::power});
-  cluster.simulation.start(NodeId(3));
+  ASSERT_TRUE(cluster.comes_to_agree());
+  cluster.restart(3, {.kind = sim::CrashKind::power});
   EXPECT_FALSE(cluster.replica(3)->raft().hard_state().damaged);
   cluster.fill(1, 3);
-  EXPECT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
-}
-
-Entry stamp_entry(uint64_t index, uint64_t term, int64_t stamp_ms = 0) {
-  Entry header;
-  header.kind = EntryKind::stamp;
-  header.term = Term(term);
-  header.index = Index(index);
-  header.stamp_ms = stamp_ms;
-  return make_entry(header, "");
+  EXPECT_TRUE(cluster.comes_to_agree());
 }
 
 state::State state_at(uint64_t index, uint64_t term, int64_t stamp_ms) {
@@ -262,25 +251,16 @@ TEST(SnapshotReception, OneThatIsTooLargeIsRefused) {
   EXPECT_THAT(too_little.note, ::testing::HasSubstr("too large for a snapshot"));
 }
 
-size_t lines_with(NodeCluster& cluster, std::string_view text) {
-  size_t count = 0;
-  for (const sim::LogLine& line : cluster.simulation.log_lines()) {
-    count += line.text.find(text) != std::string::npos ? 1 : 0;
-  }
-  return count;
-}
-
 // It is tried again, but not all the time; meanwhile the log is kept and clients are served.
 TEST(Snapshots, AStateThatIsTooLargeIsSaidNowAndThen) {
   NodeCluster cluster(1);
   cluster.options.replica.snapshot_bytes_max = 10'000;
-  cluster.simulation.crash(NodeId(1));
-  cluster.simulation.start(NodeId(1));
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  cluster.restart(1);
+  ASSERT_TRUE(cluster.elects());
   const uint64_t before = reached("replica: a snapshot could not be made");
   cluster.fill(1, 60);
   cluster.simulation.run_for(seconds(25));
-  EXPECT_EQ(lines_with(cluster, "which may have 10000 bytes"), 3u);
+  EXPECT_EQ(cluster.lines_with("which may have 10000 bytes"), 3);
   EXPECT_EQ(reached("replica: a snapshot could not be made"), before + 3);
   EXPECT_EQ(point_of(cluster, 1).index, Index(0));
   ASSERT_TRUE(cluster.set(1, "still", "served"));
@@ -292,13 +272,12 @@ TEST_F(Behind, ANodeThatCannotTakeTheSnapshotAsksAgainNowAndThen) {
   cluster.simulation.start(NodeId(3));
   const uint64_t before = reached("replica: a snapshot's chunk dropped");
   cluster.simulation.run_for(seconds(5));
-  EXPECT_GE(lines_with(cluster, "a received snapshot is not usable"), 3u);
-  EXPECT_LE(lines_with(cluster, "a received snapshot is not usable"), 6u);
+  EXPECT_GE(cluster.lines_with("a received snapshot is not usable"), 3);
+  EXPECT_LE(cluster.lines_with("a received snapshot is not usable"), 6);
   EXPECT_GT(reached("replica: a snapshot's chunk dropped"), before);
   EXPECT_EQ(point_of(cluster, 3).index, Index(0));
   cluster.options.replica.snapshot_bytes_max = 1 << 20;
-  cluster.simulation.crash(NodeId(3));
-  cluster.simulation.start(NodeId(3));
+  cluster.restart(3);
   EXPECT_TRUE(cluster.run_until([&] { return cluster.replica(3) && cluster.agree(); }));
 }
 
@@ -330,8 +309,8 @@ TEST_F(Behind, AnUnusableSnapshotAtAStartIsDamage) {
   EXPECT_GT(reached("snapshot of no use passed over"), before);
   EXPECT_TRUE(cluster.replica(3)->raft().hard_state().damaged);
   EXPECT_EQ(cluster.replica(3)->state().applied(), Index(0));
-  EXPECT_GT(lines_with(cluster, "coterie recover"), 0u);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
+  EXPECT_GT(cluster.lines_with("coterie recover"), 0);
+  ASSERT_TRUE(cluster.comes_to_agree());
   cluster.fill(1, 3);
   EXPECT_TRUE(cluster.run_until(
       [&] { return cluster.agree() && !cluster.replica(3)->raft().hard_state().damaged; }));
@@ -341,7 +320,7 @@ TEST_F(Behind, AnUnusableSnapshotAtAStartIsDamage) {
 TEST(Snapshots, AnUnusableOneIsNotMissedWhenTheLogHoldsAll) {
   NodeCluster cluster(1);
   cluster.options.replica.snapshot_log_bytes = 1u << 30;
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  ASSERT_TRUE(cluster.elects());
   cluster.fill(1, 20);
   const uint64_t keys = cluster.replica(1)->state().keys();
   cluster.simulation.crash(NodeId(1));
@@ -355,53 +334,10 @@ TEST(Snapshots, AnUnusableOneIsNotMissedWhenTheLogHoldsAll) {
 }
 
 // A replica alone, on a disk whose log does not go on from the snapshot that it is started with.
-class Alone : public ::testing::Test {
- protected:
-  std::unique_ptr<store::Log> open_log() {
-    return std::make_unique<store::Log>(
-        disk, store::LogOptions{.segment_bytes = 64u << 10},
-        [this](uint64_t number) {
-          if (replica) replica->on_durable(number);
-        },
-        [](const Error& error) { ADD_FAILURE() << error.message; });
-  }
-  void turns(int count = 40) {
-    for (int i = 0; i < count; ++i) {
-      world.pass(milliseconds(50));
-      replica ? replica->end_turn() : log->flush(world.now());
-      disk.run_completions();
-    }
-  }
-  void write_snapshot(uint64_t index, uint64_t term) {
-    std::optional<raft::SnapshotPoint> made;
-    Snapshots snapshots(
-        disk, {}, 1 << 20,
-        {.made = [&](const raft::SnapshotPoint& point, const Result<void>&) { made = point; },
-         .received = {},
-         .data = {},
-         .note = {}});
-    snapshots.make(state_at(index, term, 77), bootstrap.membership);
-    while (!made) {
-      snapshots.work(1 << 20);
-      ASSERT_TRUE(disk.complete_one());
-    }
-  }
-
-  sim::SimDisk disk{1};
-  StillWorld world{disk};
-  GroupIo io{world};
-  BootstrapRecord bootstrap{{{1, 1}}, {{{NodeId(1), ReplicaId{{0, 9}}, true}}}};
-  std::unique_ptr<store::Log> log;
-  std::unique_ptr<Replica> replica;
-};
+using Alone = LoneReplicaTest;
 
 TEST_F(Alone, ALogThatDisagreesWithTheSnapshotIsDropped) {
-  log = open_log();
-  ASSERT_TRUE(log->open());
-  store::ReplicaIdentity identity{bootstrap.cluster, NodeId(1), ReplicaId{{0, 9}},
-                                  to_wire(bootstrap).text()};
-  log->write_identity(identity, [](const Result<void>& done) { ASSERT_TRUE(done); });
-  disk.run_completions();
+  ASSERT_NO_FATAL_FAILURE(found());
   log->write(1, HardState{Term(2), {}, false},
              {stamp_entry(1, 1), stamp_entry(2, 1), stamp_entry(3, 1)});
   turns(3);
@@ -411,7 +347,7 @@ TEST_F(Alone, ALogThatDisagreesWithTheSnapshotIsDropped) {
   ASSERT_TRUE(recovery);
   ASSERT_EQ(recovery->entries.size(), 3u);
   // As if the log had not compared the two.
-  write_snapshot(9, 2);
+  write_snapshot(state_at(9, 2, 77));
   disk.run_completions();
   ASSERT_TRUE(log->recovered_is_durable());
   disk.crash();
@@ -422,15 +358,12 @@ TEST_F(Alone, ALogThatDisagreesWithTheSnapshotIsDropped) {
     recovery->snapshot = found->snapshot;
   }
   const uint64_t before = reached("replica: the log is dropped for the snapshot");
-  ReplicaOptions options;
-  options.raft.node = NodeId(1);
-  options.raft.replica = identity.replica;
   replica = Replica::start(io, *log, *std::move(recovery), taker.loaded(), bootstrap, options,
                            {.published = {}});
   EXPECT_EQ(reached("replica: the log is dropped for the snapshot"), before + 1);
   EXPECT_EQ(replica->raft().last_index(), Index(9));
   EXPECT_EQ(replica->raft().snapshot().stamp_ms, 77);
-  turns();
+  turns(40);
   ASSERT_EQ(replica->raft().role(), raft::Role::leader);
   const Index last = replica->raft().last_index();
   ASSERT_GT(last, Index(9));
@@ -448,31 +381,17 @@ TEST_F(Alone, ALogThatDisagreesWithTheSnapshotIsDropped) {
 // A leader that sends faster than the disk takes it waits for the disk: nothing piles up in memory.
 TEST_F(Alone, ASnapshotIsTakenNoFasterThanTheDiskTakesIt) {
   constexpr uint64_t chunk_bytes = 256 << 10;
-  bootstrap.membership.members.push_back({NodeId(2), ReplicaId{{0, 2}}, true});
-  log = open_log();
-  ASSERT_TRUE(log->open());
-  log->write_identity({bootstrap.cluster, NodeId(1), ReplicaId{{0, 9}}, to_wire(bootstrap).text()},
-                      [](const Result<void>& done) { ASSERT_TRUE(done); });
-  disk.run_completions();
-  ReplicaOptions options;
-  options.raft.node = NodeId(1);
-  options.raft.replica = ReplicaId{{0, 9}};
+  bootstrap.membership.members.push_back({NodeId(2), other, true});
+  ASSERT_NO_FATAL_FAILURE(found());
   replica = Replica::start(io, *log, {}, {}, bootstrap, options, {.published = {}});
   const std::string body = bytes_of(state_with_value(9, 3, 20 * chunk_bytes));
   const uint64_t chunks = (body.size() + chunk_bytes - 1) / chunk_bytes;
   const auto send_chunk = [&](uint64_t number) {
-    raft::Message message;
-    message.from_node = NodeId(2);
-    message.from = ReplicaId{{0, 2}};
-    message.to_node = NodeId(1);
-    message.to = ReplicaId{{0, 9}};
-    message.term = Term(3);
-    message.body = raft::SnapshotChunk{
-        {Index(9), Term(3), bootstrap.membership, 77},
-        number * chunk_bytes,
-        body.size(),
-        Payload::copy_of(std::string_view(body).substr(number * chunk_bytes, chunk_bytes))};
-    replica->on_message(NodeId(2), std::move(message));
+    receive(3, raft::SnapshotChunk{{Index(9), Term(3), bootstrap.membership, 77},
+                                   number * chunk_bytes,
+                                   body.size(),
+                                   Payload::copy_of(std::string_view(body).substr(
+                                       number * chunk_bytes, chunk_bytes))});
   };
   const auto turn = [&] {
     world.pass(milliseconds(1));

@@ -8,14 +8,6 @@
 namespace coterie::raft {
 namespace {
 
-LoneMachine machine_with(std::vector<uint64_t> terms, uint64_t seed) {
-  LoneOptions options;
-  if (!terms.empty()) options.hard_state.term = Term(terms.back());
-  options.log = std::move(terms);
-  options.seed = seed;
-  return LoneMachine(std::move(options));
-}
-
 void append_to(LoneMachine& machine, uint64_t term, Entry entry, uint64_t previous_term,
                uint64_t commit) {
   Append append;
@@ -32,8 +24,8 @@ std::string complaint(const Result<void>& result) {
 
 TEST(RaftInvariants, AgreeWithMachinesThatAgree) {
   Invariants invariants;
-  LoneMachine one = machine_with({1, 1, 2}, 1);
-  LoneMachine other = machine_with({1, 1}, 2);
+  LoneMachine one(with_log({1, 1, 2}, 1));
+  LoneMachine other(with_log({1, 1}, 2));
   EXPECT_TRUE(invariants.observe({&one.raft(), &other.raft()}));
   append_to(other, 2, entry_of(Term(2), Index(3)), 1, 3);
   EXPECT_TRUE(invariants.observe(*other));
@@ -44,8 +36,8 @@ TEST(RaftInvariants, AgreeWithMachinesThatAgree) {
 
 TEST(RaftInvariants, NoticeTwoLeadersOfATerm) {
   Invariants invariants;
-  LoneMachine one = machine_with({}, 1);
-  LoneMachine other = machine_with({}, 2);
+  LoneMachine one(with_log({}, 1));
+  LoneMachine other(with_log({}, 2));
   one.lead();
   other.lead();
   EXPECT_TRUE(invariants.observe(*one));
@@ -54,8 +46,8 @@ TEST(RaftInvariants, NoticeTwoLeadersOfATerm) {
 
 TEST(RaftInvariants, NoticeOneEntryWithTwoContents) {
   Invariants invariants;
-  LoneMachine one = machine_with({}, 1);
-  LoneMachine other = machine_with({}, 2);
+  LoneMachine one(with_log({}, 1));
+  LoneMachine other(with_log({}, 2));
   append_to(one, 1, entry_of(Term(1), Index(1), "this"), 0, 0);
   append_to(other, 1, entry_of(Term(1), Index(1), "that"), 0, 0);
   EXPECT_TRUE(invariants.observe(*one));
@@ -64,16 +56,16 @@ TEST(RaftInvariants, NoticeOneEntryWithTwoContents) {
 
 TEST(RaftInvariants, NoticeLogsThatPartAndMeetAgain) {
   Invariants invariants;
-  const LoneMachine one = machine_with({1, 3}, 1);
-  const LoneMachine other = machine_with({2, 3}, 2);
+  const LoneMachine one(with_log({1, 3}, 1));
+  const LoneMachine other(with_log({2, 3}, 2));
   EXPECT_TRUE(invariants.observe(*one));
   EXPECT_NE(complaint(invariants.observe(*other)).find("follows another entry"), std::string::npos);
 }
 
 TEST(RaftInvariants, NoticeTwoCommitsOfOneIndex) {
   Invariants invariants;
-  LoneMachine one = machine_with({}, 1);
-  LoneMachine other = machine_with({}, 2);
+  LoneMachine one(with_log({}, 1));
+  LoneMachine other(with_log({}, 2));
   append_to(one, 1, entry_of(Term(1), Index(1)), 0, 1);
   append_to(other, 2, entry_of(Term(2), Index(1)), 0, 1);
   EXPECT_TRUE(invariants.observe(*one));
@@ -82,12 +74,12 @@ TEST(RaftInvariants, NoticeTwoCommitsOfOneIndex) {
 
 TEST(RaftInvariants, NoticeALeaderWithoutACommittedEntry) {
   Invariants invariants;
-  LoneMachine one = machine_with({}, 1);
+  LoneMachine one(with_log({}, 1));
   append_to(one, 1, entry_of(Term(1), Index(1)), 0, 1);
-  LoneMachine other = machine_with({}, 2);
+  LoneMachine other(with_log({}, 2));
   other.lead();  // of term 1, which may be late
   EXPECT_TRUE(invariants.observe(*one));
-  LoneMachine third = machine_with({}, 3);
+  LoneMachine third(with_log({}, 3));
   third.hear(2, 4, Heartbeat{});
   third.sync();
   third.lead();
@@ -96,7 +88,7 @@ TEST(RaftInvariants, NoticeALeaderWithoutACommittedEntry) {
 
 TEST(RaftInvariants, NoticeEntriesGivenOutTwice) {
   Invariants invariants;
-  LoneMachine one = machine_with({}, 1);
+  LoneMachine one(with_log({}, 1));
   append_to(one, 1, entry_of(Term(1), Index(1)), 0, 1);
   EXPECT_TRUE(invariants.observe(*one));
   EXPECT_TRUE(invariants.applied(*one, one.out.committed[0]));

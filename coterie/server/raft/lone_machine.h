@@ -146,4 +146,23 @@ class LoneMachine {
   uint64_t written_ = 0;
 };
 
+// Its log has entries of these terms, and it is in the last of them.
+inline LoneOptions with_log(std::vector<uint64_t> terms, uint64_t seed = LoneOptions().seed) {
+  LoneOptions options;
+  if (!terms.empty()) options.hard_state.term = Term(terms.back());
+  options.log = std::move(terms);
+  options.seed = seed;
+  return options;
+}
+
+// Leads a new term of three nodes, and has committed its first entry.
+inline LoneMachine ready_leader(LoneOptions options = {}) {
+  LoneMachine machine(std::move(options));
+  machine.lead();
+  machine.sync();
+  machine.accept(2, 1);
+  machine.accept(3, 1);
+  return machine;
+}
+
 }  // namespace coterie::raft

@@ -23,11 +23,7 @@ Nodes appended_to(const LoneMachine& machine) {
 
 // Has just committed entry 2, which node 3 acknowledged before node 2.
 LoneMachine busy_leader() {
-  LoneMachine machine(paced());
-  machine.lead();
-  machine.sync();
-  machine.accept(2, 1);
-  machine.accept(3, 1);
+  LoneMachine machine = ready_leader(paced());
   machine.tick();  // until its first heartbeat a leader paces nobody
   machine.propose();
   EXPECT_EQ(appended_to(machine), (Nodes{2, 3})) << "after a pause nobody is paced";

@@ -19,13 +19,6 @@ VoteRequest request(uint64_t last_index, uint64_t last_term, bool pre_vote = fal
   return asked;
 }
 
-LoneOptions with_log(std::vector<uint64_t> terms) {
-  LoneOptions options;
-  if (!terms.empty()) options.hard_state.term = Term(terms.back());
-  options.log = std::move(terms);
-  return options;
-}
-
 TEST(RaftPaperSection51, ServersStartAsFollowers) {
   LoneMachine machine;
   EXPECT_EQ(machine->role(), Role::follower);

@@ -18,13 +18,6 @@ Append append_of(uint64_t previous_index, uint64_t previous_term,
   return append;
 }
 
-LoneOptions with_log(std::vector<uint64_t> terms) {
-  LoneOptions options;
-  if (!terms.empty()) options.hard_state.term = Term(terms.back());
-  options.log = std::move(terms);
-  return options;
-}
-
 TEST(RaftPaperSection53, ALeaderSendsWhatIsProposedAtOnceToAll) {
   LoneMachine machine;
   machine.lead();
@@ -342,11 +335,7 @@ TEST(RaftReplication, AProbeIsOneMessageUntilItIsAnswered) {
 }
 
 TEST(RaftReplication, ALostAppendIsNoticedByTheNextHeartbeat) {
-  LoneMachine machine;
-  machine.lead();
-  machine.sync();
-  machine.accept(2, 1);
-  machine.accept(3, 1);
+  LoneMachine machine = ready_leader();
   machine.propose();  // lost on the way to node 2
   machine.sync();
   machine.accept(3, 2);

@@ -7,16 +7,6 @@
 namespace coterie::raft {
 namespace {
 
-// Leads term 1 of three with entry 1 committed.
-LoneMachine ready_leader(LoneOptions options = {}) {
-  LoneMachine machine(std::move(options));
-  machine.lead();
-  machine.sync();
-  machine.accept(2, 1);
-  machine.accept(3, 1);
-  return machine;
-}
-
 uint64_t round_sent(const LoneMachine& machine) {
   uint64_t round = 0;
   for (const auto& [node, heartbeat] : machine.sent<Heartbeat>())

@@ -11,15 +11,6 @@
 namespace coterie::raft {
 namespace {
 
-LoneMachine ready_leader(LoneOptions options = {}) {
-  LoneMachine machine(std::move(options));
-  machine.lead();
-  machine.sync();
-  machine.accept(2, 1);
-  machine.accept(3, 1);
-  return machine;
-}
-
 // All that is proposed is accepted by nodes 2 and 3.
 void commit_all(LoneMachine& machine) {
   machine.sync();

@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/net/testing/loop_for_test.h"
 
 namespace coterie::server {
@@ -17,13 +17,12 @@ class GuardedNode : public ::testing::Test {
   void SetUp() override {
     guard_.fit(options_);
     ASSERT_TRUE(cluster_.run_until(
-        [&] { return cluster_.whole() && cluster_.at(1)->node()->not_ready_reason().empty(); }));
+        [&] { return cluster_.whole() && cluster_.control(1).not_ready_reason().empty(); }));
   }
   void start() { guard_.start(cluster_.simulation.node(NodeId(1)), scratch_.path(), false); }
   void serve_for(Duration time) {
     for (const Instant end = now_ + time; now_ < end; now_ = now_ + milliseconds(10))
-      guard_.watch(cluster_.simulation.node(NodeId(1)), cluster_.at(1)->whole_node().groups(),
-                   now_);
+      guard_.watch(cluster_.simulation.node(NodeId(1)), cluster_.node(1).groups(), now_);
   }
   bool applying_touches_the_file() {
     const std::string before = world::text_of_file(scratch_.path("applying"));
@@ -34,7 +33,7 @@ class GuardedNode : public ::testing::Test {
   }
 
   world::ScratchDir scratch_;
-  node::testing::NodeCluster cluster_{1};
+  NodeCluster cluster_{1};
   MemoryGuard guard_{1u << 30};
   node::ReplicaOptions options_;
   Instant now_{0};

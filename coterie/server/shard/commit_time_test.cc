@@ -3,9 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/inspect.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::shard {
@@ -17,29 +16,22 @@ class CommitTime : public ::testing::Test {
   static constexpr Duration sync_time = milliseconds(20);
 
   void SetUp() override {
-    cluster_.change({.count = 2});
-    ASSERT_TRUE(cluster_.settles());
-    for (uint64_t node = 1; node <= 3; ++node) {
-      auto& disk = cluster_.simulation.disk(NodeId(node));
-      sim::DiskOptions options = disk.options();
-      options.syncs_overlap = true;
-      options.sync_delay = sim::Delay::constant(sync_time);
-      disk.set_options(options);
-    }
+    ASSERT_TRUE(cluster_.settles_after({.count = 2}));
+    for (uint64_t node = 1; node <= 3; ++node) cluster_.set_sync_time(node, sync_time, true);
   }
   // For a client that sends it again and again.
   double median_time_of(const std::vector<std::string>& words) {
     std::vector<int64_t> times_ns(15);
     for (int64_t& ns : times_ns) {
       const Instant began = cluster_.simulation.now();
-      EXPECT_FALSE(cluster_.run(words).starts_with('-'));
+      EXPECT_FALSE(cluster_.ask(words).starts_with('-'));
       ns = (cluster_.simulation.now() - began).ns;
     }
     std::ranges::sort(times_ns);
     return static_cast<double>(times_ns[times_ns.size() / 2]);
   }
 
-  testing::ShardedProcesses cluster_{3, 1};
+  NodeCluster cluster_{for_shards()};
 };
 
 TEST_F(CommitTime, IsThatOfOneGroupOrTwiceAsLong) {
@@ -53,27 +45,24 @@ TEST_F(CommitTime, IsThatOfOneGroupOrTwiceAsLong) {
 }
 
 TEST_F(CommitTime, ADeadCoordinatorHoldsItsKeysOnlyForAFewCommits) {
-  NodeGroups& groups = cluster_.at(1).node->groups();
-  cluster_.simulation.poke(NodeId(3), [&] {
-    cluster_.at(3).write(1, {"mset", "a", "1", "b", "1"}, [](const std::string& /*reply*/) {});
-  });
-  ASSERT_TRUE(cluster_.until(
+  NodeGroups& groups = cluster_.node(1).groups();
+  cluster_.post(3, 1, {"mset", "a", "1", "b", "1"});
+  ASSERT_TRUE(cluster_.run_until(
       [&] { return node::live_state(groups.find(GroupId(2)))->data().shard->locks.holds_any(); }));
   cluster_.simulation.crash(NodeId(3), {.kind = sim::CrashKind::process});
   const Instant began = cluster_.simulation.now();
-  EXPECT_EQ(cluster_.run({"incr", "a"}), cluster_.run({"incr", "b"}));
+  EXPECT_EQ(cluster_.ask({"incr", "a"}), cluster_.ask({"incr", "b"}));
   EXPECT_LT((cluster_.simulation.now() - began).ns, milliseconds(500).ns);
 }
 
 TEST(GroupTime, GoesOnFromALaterTimeThatCameWithTheSlots) {
-  testing::ShardedProcesses cluster(3, 1);
+  NodeCluster cluster(for_shards());
   cluster.simulation.step_wall_clock(NodeId(1), seconds(-60));
-  cluster.change({.count = 1, .copies = 1});
-  ASSERT_TRUE(cluster.settles());
+  ASSERT_TRUE(cluster.settles_after({.count = 1, .copies = 1}));
   ASSERT_EQ(cluster.health()->groups[1].record.members, std::vector{NodeId(1)});
-  ASSERT_EQ(cluster.run({"set", "lease", "old", "px", "100"}), "+OK\r\n");
+  ASSERT_EQ(cluster.ask({"set", "lease", "old", "px", "100"}), "+OK\r\n");
   cluster.simulation.run_for(seconds(1));
-  EXPECT_EQ(cluster.run({"set", "lease", "new", "nx"}), "+OK\r\n");
+  EXPECT_EQ(cluster.ask({"set", "lease", "new", "nx"}), "+OK\r\n");
 }
 
 }  // namespace

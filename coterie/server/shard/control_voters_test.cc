@@ -4,16 +4,15 @@
 #include <gmock/gmock.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/node/testing/inspect.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
 
 namespace coterie::shard::testing {
 namespace {
 
-std::set<uint64_t> control_voters_of(ShardedProcesses& cluster) {
+std::set<uint64_t> control_voters_of(NodeCluster& cluster) {
   std::set<uint64_t> voters;
-  for (const node::MemberStatus& member : cluster.at(1).node->status().members) {
+  for (const node::MemberStatus& member : cluster.node(1).status().members) {
     if (member.voter) voters.insert(member.node.value);
   }
   return voters;
@@ -46,10 +45,9 @@ TEST(ControlVoters, EndUpFitAndSpreadFromAnyBeginning) {
 }
 
 TEST(ControlVoters, AStandbyReplacesOneThatIsDownOrRemoved) {
-  ShardedProcesses cluster(7, 1);
+  NodeCluster cluster(for_shards(7, 1));
   EXPECT_EQ(control_voters_of(cluster).size(), 7u) << "they hold all keys";
-  cluster.change({.count = 1, .copies = 7});
-  ASSERT_TRUE(cluster.settles());
+  ASSERT_TRUE(cluster.settles_after({.count = 1, .copies = 7}));
   cluster.simulation.run_for(seconds(2));
   EXPECT_EQ(cluster.health()->groups[1].copies_up(), 7u) << "standbys hold data groups";
   const std::set<uint64_t> first = control_voters_of(cluster);
@@ -61,7 +59,7 @@ TEST(ControlVoters, AStandbyReplacesOneThatIsDownOrRemoved) {
   cluster.simulation.run_for(seconds(5));
   EXPECT_FALSE(control_voters_of(cluster).contains(2));
   const auto change = [&](node::MemberChange::Kind kind, uint64_t id) {
-    return cluster.await([&](auto& node) { return node.change_members({kind, NodeId(id)}); });
+    return cluster.ask(1, [&](auto& node) { return node.change_members({kind, NodeId(id)}); });
   };
   EXPECT_EQ(change(node::MemberChange::Kind::promote, 2), ":0\r\n");
   EXPECT_EQ(change(node::MemberChange::Kind::remove, 3), ":1\r\n");
@@ -70,31 +68,28 @@ TEST(ControlVoters, AStandbyReplacesOneThatIsDownOrRemoved) {
 }
 
 TEST(ControlVoters, ANodeIsReadyWithoutTheirMajorityEvenAfterARestart) {
-  ShardedProcesses cluster(3, 1);
-  cluster.change({.count = 2, .copies = 1});
-  ASSERT_TRUE(cluster.settles());
+  NodeCluster cluster(for_shards());
+  ASSERT_TRUE(cluster.settles_after({.count = 2, .copies = 1}));
   cluster.simulation.run_for(seconds(1));
-  ASSERT_EQ(cluster.at(1).node->groups().leader(GroupId(2)), NodeId(1));
+  ASSERT_EQ(cluster.node(1).groups().leader(GroupId(2)), NodeId(1));
   cluster.simulation.partition({NodeId(3)});
   cluster.simulation.crash(NodeId(2));
   cluster.simulation.run_for(seconds(5));
-  EXPECT_EQ(cluster.at(1).node->not_ready_reason(), "");
-  EXPECT_NE(cluster.at(3).node->not_ready_reason(), "") << "it reaches no group";
-  cluster.simulation.crash(NodeId(1), {.kind = sim::CrashKind::process});
-  cluster.simulation.start(NodeId(1));
+  EXPECT_EQ(cluster.node(1).not_ready_reason(), "");
+  EXPECT_NE(cluster.node(3).not_ready_reason(), "") << "it reaches no group";
+  cluster.restart(1, {.kind = sim::CrashKind::process});
   cluster.simulation.run_for(seconds(5));
-  EXPECT_EQ(cluster.at(1).node->not_ready_reason(), "");
-  EXPECT_EQ(cluster.run({"once", "client", "1", "incr", "{b}"}), ":1\r\n");
+  EXPECT_EQ(cluster.node(1).not_ready_reason(), "");
+  EXPECT_EQ(cluster.ask({"once", "client", "1", "incr", "{b}"}), ":1\r\n");
 }
 
 TEST(ShardedWait, CountsTheCopiesOfTheWeakestGroupAndSyncsThem) {
-  ShardedProcesses cluster(5, 1, nullptr,
-                           [](auto& options) { options.log.fsync = store::FsyncMode::never; });
-  cluster.change({.count = 1});
-  ASSERT_TRUE(cluster.settles());
+  NodeCluster cluster(
+      for_shards(5, 1, [](auto& options) { options.log.fsync = store::FsyncMode::never; }));
+  ASSERT_TRUE(cluster.settles_after({.count = 1}));
   const auto after_a_write = [&](const node::ReplicasWanted& wanted) {
-    cluster.run({"incr", "counter"});
-    return cluster.await([&](node::Node& node) { return node.await_replicas(wanted); });
+    cluster.ask({"incr", "counter"});
+    return cluster.ask(1, [&](node::Node& node) { return node.await_replicas(wanted); });
   };
   EXPECT_EQ(after_a_write({.others = 2}), ":2\r\n");
   EXPECT_EQ(after_a_write({.others = 2, .synced = true, .synced_here = true}),

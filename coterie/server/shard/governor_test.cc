@@ -3,8 +3,7 @@
 #include <set>
 
 #include "coterie/base/out_of_memory.h"
-#include "coterie/server/node/testing/inspect.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::shard::testing {
 namespace {
@@ -32,45 +31,42 @@ class ScriptedAllocator final : public node::Allocator {
 
 class GovernedNode : public ::testing::Test {
  protected:
-  void SetUp() override {
-    nodes.change({.count = 3});
-    ASSERT_TRUE(nodes.settles());
-  }
+  void SetUp() override { ASSERT_TRUE(nodes.settles_after({.count = 3})); }
   bool all_groups_come_to(node::MemoryPressure pressure) {
-    return nodes.until([&] {
-      return std::ranges::all_of(nodes.at(1).node->held_groups(), [&](const auto& one) {
+    return nodes.run_until([&] {
+      return std::ranges::all_of(nodes.node(1).held_groups(), [&](const auto& one) {
         return one.second->pressure() == pressure;
       });
     });
   }
 
   ScriptedAllocator allocator;
-  ShardedProcesses nodes{1, 1, &allocator};
+  NodeCluster nodes{for_shards(1, 1, [this](auto& options) { options.allocator = &allocator; })};
 };
 
 TEST_F(GovernedNode, ReturnsUnusedPagesBeforeItReportsPressure) {
   allocator.use = {.taken = 1'000u << 20, .allocated = 500u << 20, .unused = 500u << 20};
-  ASSERT_TRUE(nodes.until([&] { return allocator.use.unused == 0; }));
-  EXPECT_EQ(nodes.at(1).node->memory_pressure(), node::MemoryPressure::none);
+  ASSERT_TRUE(nodes.run_until([&] { return allocator.use.unused == 0; }));
+  EXPECT_EQ(nodes.node(1).memory_pressure(), node::MemoryPressure::none);
 }
 
 TEST_F(GovernedNode, TellsAllGroupsAndStillDeletesUnderCriticalPressure) {
   allocator.use = {.taken = 1'000u << 20, .allocated = 1'000u << 20};
   ASSERT_TRUE(all_groups_come_to(node::MemoryPressure::critical));
   EXPECT_FALSE(allocator.huge_pages);
-  EXPECT_EQ(nodes.run({"del", "first"}), ":1\r\n");
+  EXPECT_EQ(nodes.ask({"del", "first"}), ":1\r\n");
   allocator.use = {};
   EXPECT_TRUE(all_groups_come_to(node::MemoryPressure::none));
 }
 
 TEST_F(GovernedNode, DefragmentsAllGroupsInOnePass) {
   for (int i = 10; i < 40; ++i)
-    ASSERT_EQ(nodes.run({"set", std::to_string(i), "moved:" + std::to_string(i)}), "+OK\r\n");
+    ASSERT_EQ(nodes.ask({"set", std::to_string(i), "moved:" + std::to_string(i)}), "+OK\r\n");
   allocator.use = {.taken = 400u << 20, .allocated = 100u << 20, .scattered = 300u << 20};
   ASSERT_TRUE(
-      nodes.until([&] { return nodes.at(1).node->status().memory.defragmentation_passes == 1; }));
+      nodes.run_until([&] { return nodes.node(1).status().memory.defragmentation_passes == 1; }));
   EXPECT_EQ(allocator.moved.size(), 30u);
-  EXPECT_EQ(nodes.run({"get", "17"}), "$8\r\nmoved:17\r\n");
+  EXPECT_EQ(nodes.ask({"get", "17"}), "$8\r\nmoved:17\r\n");
 }
 
 }  // namespace

@@ -1,28 +1,29 @@
 // What holds for one group holds for several: the order of a connection, and the vote of a witness.
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/shard/groups/local_delays.h"
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
 
 namespace coterie::shard {
 namespace {
 
 TEST(OnePath, APipelineKeepsItsOrderWhileTheClusterIsSharded) {
-  testing::ShardedProcesses cluster(3, 1);
-  const uint64_t follower = cluster.at(1).node->leader().value % 3 + 1;
+  NodeCluster cluster(for_shards());
+  const uint64_t follower = cluster.node(1).leader().value % 3 + 1;
   int sent = 0, answered = 0;
   const auto write = [&] {
-    cluster.at(follower).write(7, {"incr", "counter"}, [&, own = ++sent](const std::string& reply) {
-      EXPECT_EQ(reply, fmt::format(":{}\r\n", own));
-      ++answered;
-    });
+    cluster.at(follower)->write(7, {"incr", "counter"},
+                                [&, own = ++sent](const std::string& reply) {
+                                  EXPECT_EQ(reply, fmt::format(":{}\r\n", own));
+                                  ++answered;
+                                });
   };
-  cluster.simulation.poke(NodeId(1), [&] { cluster.at(1).node->shards()->change({.count = 2}); });
+  cluster.post(1, [](node::Node& node) { return node.shards()->change({.count = 2}); });
   for (int i = 0; i < 600; ++i) {
     cluster.simulation.poke(NodeId(follower), write);
     cluster.simulation.run_for(microseconds(100));
   }
-  ASSERT_NE(cluster.at(follower).node->groups().map(), nullptr);
-  EXPECT_TRUE(cluster.until([&] { return answered == 600; }));
+  ASSERT_NE(cluster.node(follower).groups().map(), nullptr);
+  EXPECT_TRUE(cluster.run_until([&] { return answered == 600; }));
 }
 
 TEST(LocalDelays, GroupsOvertakeEachOtherButNotThemselves) {
@@ -38,19 +39,18 @@ TEST(LocalDelays, GroupsOvertakeEachOtherButNotThemselves) {
 }
 
 TEST(ShardedWitness, KeepsEveryGroupAvailableWithoutAnyKeys) {
-  testing::ShardedProcesses cluster(3, 1, nullptr, [](node::NodeOptions& options) {
+  NodeCluster cluster(for_shards(3, 1, [](node::NodeOptions& options) {
     options.replica.raft.witness = true;
     options.replica.request_timeout = seconds(10);
-  });
-  cluster.change({.count = 2});
-  ASSERT_TRUE(cluster.settles());
+  }));
+  ASSERT_TRUE(cluster.settles_after({.count = 2}));
   EXPECT_EQ(cluster.health()->groups.back().record.witness, NodeId(3));
   cluster.simulation.crash(NodeId(2));
-  EXPECT_EQ(cluster.run({"mset", "a", "1", "b", "2"}), "+OK\r\n");
+  EXPECT_EQ(cluster.ask({"mset", "a", "1", "b", "2"}), "+OK\r\n");
   cluster.simulation.run_for(seconds(5));
   EXPECT_EQ(cluster.health()->groups.back().copies_up(), 1u);
-  ASSERT_EQ(cluster.at(3).node->held_groups().size(), 3u);
-  for (const auto& [id, group] : cluster.at(3).node->held_groups())
+  ASSERT_EQ(cluster.node(3).held_groups().size(), 3u);
+  for (const auto& [id, group] : cluster.node(3).held_groups())
     EXPECT_EQ(group->snapshot()->keys(), 0u);
 }
 

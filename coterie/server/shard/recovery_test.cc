@@ -3,12 +3,10 @@
 #include <gmock/gmock.h>
 
 #include "coterie/base/random.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/host/testing/restore_test_util.h"
 #include "coterie/server/journal/redo.h"
-#include "coterie/server/node/group/force_new_cluster.h"
-#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/slot_import.h"
@@ -25,14 +23,14 @@ class AfterALoss : public ::testing::Test {
   void SetUp() override { found(1); }
   void found(uint64_t seed) {
     cluster.reset();
-    cluster.emplace(3, seed, nullptr, [](auto& options) { options.log.segment_bytes = 64u << 10; });
-    cluster->change({.count = 2});
-    ASSERT_TRUE(cluster->settles());
+    cluster.emplace(
+        for_shards(3, seed, [](auto& options) { options.log.segment_bytes = 64u << 10; }));
+    ASSERT_TRUE(cluster->settles_after({.count = 2}));
     ASSERT_EQ(run({"mset", "{a}", "1", "{b}", "2"}), "+OK\r\n");
     pass(seconds(1));
   }
-  std::string run(const std::vector<std::string>& words) { return cluster->run(words); }
-  NodeGroups& groups(uint64_t id = 1) { return cluster->at(id).node->groups(); }
+  std::string run(const std::vector<std::string>& words) { return cluster->ask(words); }
+  NodeGroups& groups(uint64_t id = 1) { return cluster->node(id).groups(); }
   const state::ShardState& shard_of(uint64_t group) {
     return *node::live_state(groups().find(GroupId(group)))->data().shard;
   }
@@ -93,29 +91,11 @@ class AfterALoss : public ::testing::Test {
     Files all = files_at(id);
     std::erase_if(all, [&](const auto& file) { return replicas.contains(group_of(file.first)); });
     for (const auto& [group, files] : replicas) all.insert(files.begin(), files.end());
-    cluster->simulation.wipe(NodeId(id));
-    node::testing::put_files(cluster->simulation.disk(NodeId(id)), all);
-    cluster->simulation.start(NodeId(id));
+    node::testing::restore(*cluster, id, all);
   }
   Files recovered(uint64_t group, const Files& copy, Index skipped = {}) {
-    sim::SimDisk disk(1);
-    node::testing::put_files(disk, copy);
-    node::testing::StillWorld world(disk);
-    world.pass(milliseconds(groups().now().wall.ms));
-    for (uint64_t i = ++recoveries_; i > 0; --i) world.entropy();
-    GroupFiles files(world, GroupId(group));
-    node::ForceNewCluster survivor(world);
-    if (group != 1) survivor.choose(GroupId(group), files);
-    EXPECT_TRUE(survivor.look());
-    EXPECT_TRUE(!skipped || survivor.skip(skipped));
-    bool done = false;
-    survivor.force([&](const Result<void>& result) { done = result.has_value(); });
-    for (int i = 0; i < 50 && !done; ++i) {
-      survivor.end_turn();
-      disk.run_completions();
-    }
-    EXPECT_TRUE(done);
-    return node::testing::files_of(disk);
+    return node::testing::recovered(copy, groups().now().wall, ++recoveries_, GroupId(group),
+                                    skipped);
   }
   // Node 1 goes on from these copies. Node 3 has given its replicas up, and node 2 still runs its own.
   // `skipped`: an entry of group 2.
@@ -146,19 +126,13 @@ class AfterALoss : public ::testing::Test {
     write_through_node_2();
   }
   void write_through_node_2() {
-    const auto reply = std::make_shared<std::string>();
-    cluster->simulation.poke(NodeId(2), [this, reply] {
-      cluster->at(2).write(5, {"mset", "{a}new", "x", "{b}new", "x"},
-                           [reply](const std::string& text) { *reply = text; });
-    });
-    cluster->until([&] { return !reply->empty(); });
-    EXPECT_EQ(*reply, "+OK\r\n");
+    EXPECT_EQ(cluster->run(2, {"mset", "{a}new", "x", "{b}new", "x"}), "+OK\r\n");
   }
   void expect_both_keys() {
     EXPECT_EQ(run({"mget", "{a}", "{b}"}), "*2\r\n$1\r\n1\r\n$1\r\n2\r\n");
   }
 
-  std::optional<ShardedProcesses> cluster;
+  std::optional<NodeCluster> cluster;
 
  private:
   uint64_t recoveries_ = 0;
@@ -169,8 +143,7 @@ TEST_F(AfterALoss, AGroupThatHasMissedAPrefixRuleCatchesUp) {
   for (int i = 0; i < 10; ++i) run({"set", exists.emplace_back(fmt::format("a{}", i)), "x"});
   pass(seconds(1));
   const Files control = copy_of(1), source = copy_of(2);
-  cluster->change({.kind = Change::add_prefix, .tag = "a"});
-  ASSERT_TRUE(cluster->settles());
+  ASSERT_TRUE(cluster->settles_after({.kind = Change::add_prefix, .tag = "a"}));
   ASSERT_NO_FATAL_FAILURE(go_on_from({{2, source}}));
   EXPECT_EQ(run({"dbsize"}), ":15\r\n");  // its old copies of the keys are gone
   ASSERT_NO_FATAL_FAILURE(go_on_from({{1, control}}));
@@ -210,7 +183,7 @@ TEST_F(AfterALoss, ACopyThatMissedHandoversDropsAndClaimsSlots) {
 TEST_F(AfterALoss, ATargetThatMissedOnlyTheHandoverKeepsWhatHadArrived) {
   slow_the_network();
   begin_to_move("{a}", 2);
-  ASSERT_TRUE(cluster->until([&] {
+  ASSERT_TRUE(cluster->run_until([&] {
     return state::import_footprint(node::live_state(groups().find(GroupId(2)))->data()).nominal > 0;
   }));
   const Files copy = copy_of(2);
@@ -229,8 +202,7 @@ TEST_F(AfterALoss, ASlotStaysWithTheOnlyCopyOfItsKeys) {
 
 TEST_F(AfterALoss, TheControlGroupLearnsOfSlotsAndGroupsThatItMissed) {
   const Files copy = copy_of(1);
-  cluster->change({.count = 1});
-  ASSERT_TRUE(cluster->settles());
+  ASSERT_TRUE(cluster->settles_after({.count = 1}));
   move_slot_of("{a}", 4);
   move_slot_of("{b}", 3);
   ASSERT_NO_FATAL_FAILURE(go_on_from({{1, copy}}));
@@ -242,11 +214,7 @@ TEST_F(AfterALoss, TheGroupsTakeTheCatalogOfARecoveredControlGroup) {
   const auto define = [&](int answer) {
     const std::string source = fmt::format(
         "#!lua name=x\nredis.register_function('answer', function() return {} end)", answer);
-    const std::string_view words[] = {"function", "load", "replace", source};
-    cluster->await([&](node::Node& node) {
-      return node.router().write({1}, *state::command_table().find(words), 0,
-                                 std::span(words).subspan(2), {});
-    });
+    run({"function", "load", "replace", source});
   };
   const Files copy = copy_of(1);
   for (const int answer : {1, 2}) define(answer);
@@ -264,10 +232,8 @@ TEST_F(AfterALoss, AllGroupsGoOnFromCopiesOfDifferentMoments) {
     begin_to_move("{a}", 2);
     std::map<uint64_t, Files> copies;
     for (uint64_t i = 0; i < 3; ++i) {
-      cluster->simulation.poke(NodeId(1), [this, i] {
-        cluster->at(1).write(10 + i, {"mset", "{d}x", "1", "{b}x", "1"}, [](const auto&) {});
-        cluster->at(1).write(20 + i, {"copy", "{b}", "{d}y", "replace"}, [](const auto&) {});
-      });
+      cluster->post(1, 10 + i, {"mset", "{d}x", "1", "{b}x", "1"});
+      cluster->post(1, 20 + i, {"copy", "{b}", "{d}y", "replace"});
       cluster->simulation.run_for(microseconds(static_cast<int64_t>(random.below(200'000))));
       copies[1 + (seed + i) % 3] = copy_of(1 + (seed + i) % 3);
     }
@@ -289,12 +255,10 @@ TEST_F(AfterALoss, ASkippedEntryLeavesTheOtherWritesOfItsGroup) {
 TEST_F(AfterALoss, NoResolverRepeatsTheSkippedStepsOfATransaction) {
   slow_the_network();
   // Both votes stand in the logs, and the entry that applies the steps is the last one of group 2.
-  cluster->simulation.poke(NodeId(1), [this] {
-    cluster->at(1).write(9, {"mset", "{a}poison", "x", "{b}poison", "x"}, [](const auto&) {});
-  });
+  cluster->post(1, 9, {"mset", "{a}poison", "x", "{b}poison", "x"});
   const state::State& own = *node::live_state(groups().find(GroupId(2)));
   const uint64_t keys = own.keys();
-  ASSERT_TRUE(cluster->until([&] { return own.keys() > keys; }));
+  ASSERT_TRUE(cluster->run_until([&] { return own.keys() > keys; }));
   ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy_of(2)}, {3, copy_of(3)}}, own.applied()));
   EXPECT_EQ(run({"mget", "{a}poison", "{b}poison"}), "*2\r\n$1\r\nx\r\n_\r\n");
 }
@@ -314,15 +278,13 @@ TEST_F(AfterALoss, ANeedlessRecoveryStopsOnlyItsOwnNode) {
 TEST_F(AfterALoss, TheSlotsOfALostGroupBeginEmptyWithHigherTokens) {
   const node::ShardChange removal{
       .kind = Change::remove, .group = GroupId(2), .accepts_loss = true};
-  EXPECT_THAT(cluster->await([&](auto& node) { return node.shards()->change(removal); }),
+  EXPECT_THAT(cluster->ask(1, [&](auto& node) { return node.shards()->change(removal); }),
               ::testing::HasSubstr("has a leader"));
   int64_t token = 0;
   for (int i = 0; i < 30; ++i) token = new_token("{b}lock");
   // A transaction has locks in group 3 when group 2 is lost.
-  cluster->simulation.poke(NodeId(1), [this] {
-    cluster->at(1).write(9, {"mset", "{a}x", "1", "{b}x", "1"}, [](const auto&) {});
-  });
-  ASSERT_TRUE(cluster->until([&] { return shard_of(3).locks.holds_any(); }));
+  cluster->post(1, 9, {"mset", "{a}x", "1", "{b}x", "1"});
+  ASSERT_TRUE(cluster->run_until([&] { return shard_of(3).locks.holds_any(); }));
   for (const uint64_t id : {1, 2, 3}) replace(id, {{2, {}}});
   pass(seconds(4));
   cluster->change(removal);
@@ -338,7 +300,7 @@ TEST_F(AfterALoss, ATransactionWaitsForTheRepairOfItsGroup) {
   replace(1, {{2, copy}});
   const auto in_doubt = [&] { return groups().map()->awaits_repair(GroupId(2)); };
   pass(milliseconds(500));
-  ASSERT_TRUE(cluster->until(in_doubt));
+  ASSERT_TRUE(cluster->run_until(in_doubt));
   EXPECT_EQ(run({"mset", "{a}", "3", "{b}", "4"}), "+OK\r\n");
   EXPECT_FALSE(in_doubt());
 }

@@ -2,22 +2,22 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/host/testing/links_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/node/messages/bundle.h"
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::shard {
 namespace {
 
 // Three nodes, whose groups have come to rest.
-class RestingCluster : public node::testing::LinkedNodes {
+class RestingCluster : public NodeCluster {
  public:
   static constexpr GroupId first{2};
 
   explicit RestingCluster(uint32_t groups = 1, uint64_t seed = 1, bool detours = false)
-      : LinkedNodes([=](node::NodeOptions& options) { options.asks_for_detours = detours; }, seed) {
+      : NodeCluster(linked_nodes(
+            [=](node::NodeOptions& own) { own.asks_for_detours = detours; }, seed)) {
     shard(groups);
     EXPECT_EQ(run(1, {"set", "key", "0"}), ok);
     EXPECT_TRUE(comes_to_rest());
@@ -123,7 +123,7 @@ TEST(RestingGroups, KeepDeadlines) {
   ASSERT_EQ(cluster.run(id, {"pexpire", "key", "3300"}), ":1\r\n");
   const auto waiter = cluster.send(id, {"blpop", "queue", "6.6"});
   ASSERT_TRUE(cluster.comes_to_rest());
-  cluster.until([&] { return cluster.group(id).status().keys == 0; });
+  cluster.run_until([&] { return cluster.group(id).status().keys == 0; });
   EXPECT_NEAR((cluster.simulation.now() - began).seconds(), 3.3, 0.05);
   ASSERT_TRUE(cluster.comes_to_rest());
   cluster.await(waiter);
@@ -182,11 +182,10 @@ TEST(RestingGroups, RestOverADetour) {
 }
 
 TEST(RestingGroups, ANodeWithoutAReplicaKeepsKnowingTheLeader) {
-  testing::ShardedProcesses cluster(3, 1);
-  cluster.change({.count = 3, .copies = 1});
-  ASSERT_TRUE(cluster.settles());
+  NodeCluster cluster(for_shards());
+  ASSERT_TRUE(cluster.settles_after({.count = 3, .copies = 1}));
   cluster.simulation.run_for(seconds(10));
-  const NodeGroups& groups = cluster.at(1).node->groups();
+  const NodeGroups& groups = cluster.node(1).groups();
   EXPECT_TRUE(groups.replicas().all().begin()->second->rests());
   for (const state::GroupRecord& record : groups.map()->groups)
     EXPECT_TRUE(groups.leader(record.id));
@@ -218,7 +217,7 @@ TEST(RestingGroups, NoFaultLosesAWriteOrMakesAnOldStateSeemFresh) {
     simulation.heal();
     const node::Group& behind = cluster.group(victim.value);
     const Instant healed_at = behind.now().monotonic;
-    ASSERT_TRUE(cluster.until([&] {
+    ASSERT_TRUE(cluster.run_until([&] {
       const std::optional<Now> complete_at = behind.freshness().complete_at;
       return complete_at && complete_at->monotonic > healed_at;
     }));

@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/time_reset.h"
 
 namespace coterie::shard {
@@ -81,7 +81,7 @@ TEST_F(RisingTime, ANodeDoesNotBringItBackAfterAReset) {
 // Whole nodes, each with clients that ask all the time.
 class TimeClients {
  public:
-  explicit TimeClients(uint64_t seed) : cluster(3, seed), random_(seed) {}
+  explicit TimeClients(uint64_t seed) : cluster(for_shards(3, seed)), random_(seed) {}
 
   void start_at(uint64_t node) {
     latest_[node] = 0;
@@ -90,26 +90,27 @@ class TimeClients {
     });
   }
   bool get_answers() {
-    return cluster.until([this, enough = answers_ + 100] { return answers_ >= enough; });
+    return cluster.run_until([this, enough = answers_ + 100] { return answers_ >= enough; });
   }
 
-  testing::ShardedProcesses cluster;
+  NodeCluster cluster;
   std::set<std::string> broken;
 
  private:
   void ask(uint64_t node, uint64_t client) {
     std::vector<std::string> keys{std::string(1, "abcd"[random_.below(4)])};
     if (random_.chance(0.2)) keys.emplace_back("e");
-    cluster.at(node).write(client, stamping(keys),
-                           [this, node, client, before = latest_[node]](const std::string& reply) {
-                             if (reply.starts_with(':')) {
-                               const int64_t us = std::stoll(reply.substr(1));
-                               if (us <= before) broken.insert(us < 0 ? "for a key" : "for a node");
-                               latest_[node] = std::max(latest_[node], us);
-                               ++answers_;
-                             }
-                             ask(node, client);
-                           });
+    cluster.at(node)->write(client, stamping(keys),
+                            [this, node, client, before = latest_[node]](const std::string& reply) {
+                              if (reply.starts_with(':')) {
+                                const int64_t us = std::stoll(reply.substr(1));
+                                if (us <= before)
+                                  broken.insert(us < 0 ? "for a key" : "for a node");
+                                latest_[node] = std::max(latest_[node], us);
+                                ++answers_;
+                              }
+                              ask(node, client);
+                            });
   }
 
   Random random_;
@@ -122,8 +123,7 @@ TEST(RisingTimeOfNodes, HoldsThroughCrashesAndClocksThatAreSetBack) {
     TimeClients clients(1 + groups);
     sim::Simulation& simulation = clients.cluster.simulation;
     if (groups > 0) {
-      clients.cluster.change({.count = groups});
-      ASSERT_TRUE(clients.cluster.settles());
+      ASSERT_TRUE(clients.cluster.settles_after({.count = groups}));
     }
     for (uint64_t node = 1; node <= 3; ++node) clients.start_at(node);
     for (uint64_t node = 1; node <= 3; ++node) {
@@ -133,7 +133,7 @@ TEST(RisingTimeOfNodes, HoldsThroughCrashesAndClocksThatAreSetBack) {
       ASSERT_TRUE(clients.get_answers());
       simulation.start(NodeId(node));
       ASSERT_TRUE(
-          clients.cluster.until([&] { return simulation.process(NodeId(node)) != nullptr; }));
+          clients.cluster.run_until([&] { return simulation.process(NodeId(node)) != nullptr; }));
       clients.start_at(node);
     }
     EXPECT_EQ(clients.broken, std::set<std::string>()) << groups;

@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
-#include "coterie/server/shard/sharded_node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/state/data/import_record.h"
 
 namespace coterie::shard::testing {
@@ -19,18 +19,15 @@ class ShardedImport : public ::testing::Test {
   static constexpr const char* no_failures = "*2\r\n:0\r\n$0\r\n\r\n";
 
   void SetUp() override {
-    cluster.run({"flushall"});
-    cluster.change({.count = 2});
-    ASSERT_TRUE(cluster.settles());
+    cluster.ask({"flushall"});
+    ASSERT_TRUE(cluster.settles_after({.count = 2}));
     ASSERT_THAT(ask({"begin", "me", "redis", "restart"}), HasSubstr("shared\r\n:0"));
   }
-  static node::Ticket send(node::Node& node, const Words& words) {
-    return node.router().write({2}, *state::command_by_number(state::import_number), 0,
-                               std::vector<std::string_view>(words.begin(), words.end()), {});
+  static Words importing(Words words) {
+    words.insert(words.begin(), numbered(state::import_number));
+    return words;
   }
-  std::string ask(const Words& words) {
-    return cluster.await([&](node::Node& node) { return send(node, words); });
-  }
+  std::string ask(const Words& words) { return cluster.ask(importing(words)); }
   static Words step(int number, const Words& commands) {
     Words all{"step", "me", std::to_string(number), fmt::format("after {}", number)};
     for (const std::string& command : commands) {
@@ -42,7 +39,7 @@ class ShardedImport : public ::testing::Test {
     return all;
   }
 
-  ShardedProcesses cluster{3, 1};
+  NodeCluster cluster{for_shards()};
 };
 
 TEST_F(ShardedImport, TakesEachStepOnceWhileNodesCrashAndSlotsMove) {
@@ -50,18 +47,17 @@ TEST_F(ShardedImport, TakesEachStepOnceWhileNodesCrashAndSlotsMove) {
   cluster.change({.count = 1});
   for (int number = 1; number <= steps; ++number) {
     const Words words = step(number, {"incr {a}n", "incr {b}n"});
-    cluster.simulation.poke(NodeId(2), [this, words] { send(*cluster.at(2).node, words); });
+    cluster.post(2, 2, importing(words));
     if (number % 2 == 0) {
       cluster.simulation.run_for(milliseconds(number));
-      cluster.simulation.crash(NodeId(2));
-      cluster.simulation.start(NodeId(2));
+      cluster.restart(2);
     }
     std::string reply;
     for (int tries = 0; tries < 5 && reply != no_failures; ++tries) reply = ask(words);
     ASSERT_EQ(reply, no_failures);
   }
   ASSERT_TRUE(cluster.settles());
-  EXPECT_EQ(cluster.run({"mget", "{a}n", "{b}n"}), "*2\r\n$2\r\n12\r\n$2\r\n12\r\n");
+  EXPECT_EQ(cluster.ask({"mget", "{a}n", "{b}n"}), "*2\r\n$2\r\n12\r\n$2\r\n12\r\n");
   EXPECT_THAT(ask(step(steps + 2, {})), StartsWith("-IMPORTGAP"));
   EXPECT_THAT(ask({"begin", "next", "redis", "resume"}),
               ::testing::AllOf(HasSubstr("after 12"), HasSubstr("keys\r\n:2\r"),
@@ -73,13 +69,12 @@ TEST_F(ShardedImport, ANewOwnerIsToldOfEveryStepThatCounts) {
   for (int round = 0; round < 12; ++round) {
     ask({"begin", "me", "redis", "restart"});
     const std::string key = fmt::format("key{}", round);
-    cluster.simulation.poke(NodeId(2),
-                            [this, key] { send(*cluster.at(2).node, step(1, {"incr " + key})); });
+    cluster.post(2, 2, importing(step(1, {"incr " + key})));
     cluster.simulation.run_for(milliseconds(1) * round / 4);
     const bool counts =
         ask({"begin", "next", "redis", "resume"}).find("after 1") != std::string::npos;
     cluster.simulation.run_for(milliseconds(200));
-    EXPECT_EQ(cluster.run({"exists", key}), counts ? ":1\r\n" : ":0\r\n") << round;
+    EXPECT_EQ(cluster.ask({"exists", key}), counts ? ":1\r\n" : ":0\r\n") << round;
     EXPECT_THAT(ask({"step", "next", "2", ""}), StartsWith("-IMPORTGAP")) << round;
   }
 }
@@ -89,16 +84,15 @@ TEST_F(ShardedImport, StepsSeeExpiredKeysAlsoAfterTheirSlotsHaveMoved) {
   ASSERT_EQ(ask(step(1, {"set {a}small 1 px 5", "set {a}large " + large + " px 5",
                          "rpush {a}list x " + large, "pexpire {a}list 5", "set {b}gone 1 px 5"})),
             no_failures);
-  cluster.change({.count = 1});
-  ASSERT_TRUE(cluster.settles());
-  EXPECT_EQ(cluster.run({"exists", "{a}small", "{a}large", "{b}gone"}), ":0\r\n");
+  ASSERT_TRUE(cluster.settles_after({.count = 1}));
+  EXPECT_EQ(cluster.ask({"exists", "{a}small", "{a}large", "{b}gone"}), ":0\r\n");
   EXPECT_EQ(ask(step(2, {"incr {a}small", "rename {a}small {b}small", "persist {b}small",
                          "rename {a}large {b}large", "persist {b}large",
                          "lmove {a}list {b}list left left"})),
             no_failures);
-  EXPECT_EQ(cluster.run({"get", "{b}small"}), "$1\r\n2\r\n");
-  EXPECT_EQ(cluster.run({"strlen", "{b}large"}), ":5000\r\n");
-  EXPECT_EQ(cluster.run({"lpop", "{b}list"}), "$1\r\nx\r\n");
+  EXPECT_EQ(cluster.ask({"get", "{b}small"}), "$1\r\n2\r\n");
+  EXPECT_EQ(cluster.ask({"strlen", "{b}large"}), ":5000\r\n");
+  EXPECT_EQ(cluster.ask({"lpop", "{b}list"}), "$1\r\nx\r\n");
   EXPECT_EQ(ask({"end", "me"}), "+OK\r\n");
   cluster.simulation.run_for(seconds(1));
   ask({"begin", "me", "redis", "restart"});
@@ -110,14 +104,13 @@ TEST_F(ShardedImport, OneThatIsAloneBarsWritersInAllGroupsUntilItEnds) {
   ask({"end", "me"});
   ask({"begin", "me", "redis", "restart", "alone"});
   ASSERT_EQ(ask(step(1, {"mset {a}n 1 {b}n 2"})), no_failures);
-  cluster.change({.count = 1});
-  ASSERT_TRUE(cluster.settles());
+  ASSERT_TRUE(cluster.settles_after({.count = 1}));
   for (const Words& write : {Words{"incr", "{b}n"}, Words{"mset", "{a}n", "7", "{b}n", "7"},
                              Words{"rename", "{a}n", "{b}n"}, Words{"flushall"}})
-    EXPECT_THAT(cluster.run(write), StartsWith("-READONLY an import")) << write[0];
+    EXPECT_THAT(cluster.ask(write), StartsWith("-READONLY an import")) << write[0];
   EXPECT_EQ(ask(step(2, {"incr {b}n"})), no_failures);
   EXPECT_EQ(ask({"end"}), "+OK\r\n");
-  EXPECT_EQ(cluster.run({"incr", "{a}n"}) + cluster.run({"incr", "{b}n"}), ":2\r\n:4\r\n");
+  EXPECT_EQ(cluster.ask({"incr", "{a}n"}) + cluster.ask({"incr", "{b}n"}), ":2\r\n:4\r\n");
 }
 
 TEST_F(ShardedImport, NoticesTheWritesOfOthers) {
@@ -125,9 +118,9 @@ TEST_F(ShardedImport, NoticesTheWritesOfOthers) {
   for (const Words& write : {Words{"incr", "{b}own"}, Words{"mset", "{a}own", "1", "{b}own", "1"},
                              Words{"rename", "{a}n", "{b}own"}}) {
     ASSERT_EQ(ask(step(++number, {"flushall", "mset {a}n 1 {b}n 2"})), no_failures);
-    cluster.run({"mget", "{a}n", "{b}n"});
+    cluster.ask({"mget", "{a}n", "{b}n"});
     EXPECT_THAT(ask({"status"}), HasSubstr("shared\r\n:0"));
-    cluster.run(write);
+    cluster.ask(write);
     cluster.simulation.run_for(milliseconds(50));
     EXPECT_THAT(ask({"status"}), HasSubstr("shared\r\n:1")) << write[0];
   }

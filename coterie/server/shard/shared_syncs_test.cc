@@ -2,21 +2,20 @@
 #include <numeric>
 
 #include "coterie/base/features.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/journal/journal_format.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
 
 namespace coterie::node {
 namespace {
 
-class LoadedCluster : public shard::testing::ShardedProcesses {
+class LoadedCluster : public NodeCluster {
  public:
   explicit LoadedCluster(uint32_t groups, uint16_t level = feature_level_known)
-      : ShardedProcesses(3, 1, nullptr, [level](NodeOptions& options) {
-          options.replica.feature_level = level;
-          options.log.wide_sectors = true;
-        }) {
-    change({.count = groups});
-    EXPECT_TRUE(settles());
+      : NodeCluster(for_shards(3, 1, [level](NodeOptions& own) {
+          own.replica.feature_level = level;
+          own.log.wide_sectors = true;
+        })) {
+    EXPECT_TRUE(settles_after({.count = groups}));
     simulation.run_for(seconds(2));
   }
 
@@ -27,15 +26,14 @@ class LoadedCluster : public shard::testing::ShardedProcesses {
     simulation.poke(NodeId(1), [this, clients] {
       for (uint64_t client = 0; client < clients; ++client) write_next(100 + client);
     });
-    EXPECT_TRUE(until([this] { return answered_ == goal_; }));
+    EXPECT_TRUE(run_until([this] { return answered_ == goal_; }));
     return syncs() - before;
   }
   void expect_all_keys() {
     std::vector<std::string> words{"del"};
     for (uint64_t i = 1; i <= goal_; ++i) words.push_back(std::to_string(i));
-    EXPECT_EQ(run(words), ":" + std::to_string(goal_) + "\r\n");
+    EXPECT_EQ(ask(words), ":" + std::to_string(goal_) + "\r\n");
   }
-  sim::SimDisk& disk(uint64_t node) { return simulation.disk(NodeId(node)); }
   bool has_journal(uint64_t node) { return disk(node).exists(journal::journal_file); }
 
  private:
@@ -44,7 +42,7 @@ class LoadedCluster : public shard::testing::ShardedProcesses {
   }
   void write_next(uint64_t client) {
     if (sent_ == goal_) return;
-    at(1).write(client, {"set", std::to_string(++sent_), "value"}, [=, this](const auto& reply) {
+    at(1)->write(client, {"set", std::to_string(++sent_), "value"}, [=, this](const auto& reply) {
       EXPECT_EQ(reply, "+OK\r\n");
       ++answered_;
       write_next(client);
@@ -69,7 +67,7 @@ TEST(SharedSyncs, ANodeCountsItsRealSyncs) {
   const auto uncounted = [&] {
     cluster.write(200);
     cluster.simulation.run_for(milliseconds(10));
-    const auto& counts = cluster.at(1).node->sync_times().counts;
+    const auto& counts = cluster.node(1).sync_times().counts;
     return cluster.disk(1).counters().syncs - std::reduce(counts.begin(), counts.end());
   };
   const uint64_t before = uncounted();
@@ -92,7 +90,7 @@ TEST(SharedSyncs, AllLosePowerAndOneJournalIsDamaged) {
   cluster.disk(1).mark_unreadable(journal::journal_file, journal::ring_offset, 1u << 20);
   for (const NodeId node : cluster.simulation.nodes()) cluster.simulation.start(node);
   const auto damaged = [&] {
-    return std::ranges::count_if(cluster.at(1).node->held_groups(), [](const auto& group) {
+    return std::ranges::count_if(cluster.node(1).held_groups(), [](const auto& group) {
       return group.second->status().role == "damaged";
     });
   };

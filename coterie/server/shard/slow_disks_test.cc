@@ -1,9 +1,8 @@
 // A sharded cluster whose syncs take up to two seconds is slow, but refuses nothing.
 #include <gmock/gmock.h>
 
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/node/messages/backup_groups.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
-#include "coterie/server/state/execution/command_table.h"
 
 namespace coterie::shard {
 namespace {
@@ -15,34 +14,27 @@ class ShardsOnSlowDisks : public ::testing::Test {
   static constexpr uint64_t seeds = 4;
 
   void start(uint64_t seed, const std::vector<uint64_t>& slow_nodes, Duration sync_time) {
-    cluster_.emplace(3, seed);
-    cluster_->change({.count = 4});
-    ASSERT_TRUE(cluster_->settles());
+    cluster_.emplace(for_shards(3, seed));
+    ASSERT_TRUE(cluster_->settles_after({.count = 4}));
     set_sync_time(slow_nodes, sync_time);
   }
   void set_sync_time(const std::vector<uint64_t>& nodes, Duration time) {
-    for (const uint64_t node : nodes) {
-      auto& disk = cluster_->simulation.disk(NodeId(node));
-      sim::DiskOptions options = disk.options();
-      options.syncs_overlap = true;
-      options.sync_delay = sim::Delay::constant(time);
-      disk.set_options(options);
-    }
+    for (const uint64_t node : nodes) cluster_->set_sync_time(node, time, true);
   }
   // The four keys are in four groups.
   std::string write_across_groups() {
-    return cluster_->run({"mset", "a", "1", "b", "1", "c", "1", "d", "1"});
+    return cluster_->ask({"mset", "a", "1", "b", "1", "c", "1", "d", "1"});
   }
 
-  std::optional<testing::ShardedProcesses> cluster_;
+  std::optional<NodeCluster> cluster_;
 };
 
 TEST_F(ShardsOnSlowDisks, CommitTransactionsAcrossGroups) {
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     start(seed, {1, 2, 3}, milliseconds(500) * static_cast<int64_t>(seed));
     EXPECT_EQ(write_across_groups(), "+OK\r\n") << seed;
-    EXPECT_EQ(cluster_->run({"del", "a", "b", "c"}), ":3\r\n") << seed;
-    EXPECT_EQ(cluster_->run({"flushall"}), "+OK\r\n") << seed;
+    EXPECT_EQ(cluster_->ask({"del", "a", "b", "c"}), ":3\r\n") << seed;
+    EXPECT_EQ(cluster_->ask({"flushall"}), "+OK\r\n") << seed;
   }
 }
 
@@ -56,13 +48,11 @@ TEST_F(ShardsOnSlowDisks, FailOverWithoutAnError) {
     start(seed, {1, 2, 3}, seconds(2));
     cluster_->simulation.crash(NodeId(2 + seed % 2));
     std::vector<std::string> replies;
-    cluster_->simulation.poke(NodeId(1), [&] {
-      const auto keep = [&](const std::string& reply) { replies.push_back(reply); };
-      for (uint64_t i = 0; i < 16; ++i)
-        cluster_->at(1).write(10 + i, {"incr", "key " + std::to_string(i)}, keep);
-    });
+    const auto keep = [&](const std::string& reply) { replies.push_back(reply); };
+    for (uint64_t i = 0; i < 16; ++i)
+      cluster_->post(1, 10 + i, {"incr", "key " + std::to_string(i)}, keep);
     EXPECT_EQ(write_across_groups(), "+OK\r\n") << seed;
-    ASSERT_TRUE(cluster_->until([&] { return replies.size() == 16; }));
+    ASSERT_TRUE(cluster_->run_until([&] { return replies.size() == 16; }));
     EXPECT_THAT(replies, ::testing::Each(":1\r\n")) << seed;
   }
 }
@@ -72,7 +62,7 @@ TEST_F(ShardsOnSlowDisks, BeginABackup) {
   const auto begin = [](node::Node& node) {
     return node.read_backup(99, {node::BackupRequest::Kind::snapshot});
   };
-  EXPECT_THAT(cluster_->await(begin), ::testing::HasSubstr(std::string(node::groups_magic)));
+  EXPECT_THAT(cluster_->ask(1, begin), ::testing::HasSubstr(std::string(node::groups_magic)));
 }
 
 TEST_F(ShardsOnSlowDisks, MoveSlots) {
@@ -82,7 +72,7 @@ TEST_F(ShardsOnSlowDisks, MoveSlots) {
       {.kind = node::ShardChange::Kind::move, .group = GroupId(5), .slots = {0, 4000}});
   EXPECT_FALSE(cluster_->health()->settled());
   EXPECT_TRUE(cluster_->settles());
-  EXPECT_EQ(cluster_->run({"exists", "a", "b", "c", "d"}), ":4\r\n");
+  EXPECT_EQ(cluster_->ask({"exists", "a", "b", "c", "d"}), ":4\r\n");
 }
 
 TEST_F(ShardsOnSlowDisks, RepeatLostRequestsAsSoonAsEver) {
@@ -96,15 +86,9 @@ TEST_F(ShardsOnSlowDisks, RepeatLostRequestsAsSoonAsEver) {
   const sim::LinkOptions usual = simulation.options().link;
   simulation.set_links(lossy);
   int answered = 0;
-  for (uint64_t node = 1; node <= 3; ++node) {
-    simulation.poke(NodeId(node), [&, node] {
-      testing::ShardedProcess& process = cluster_->at(node);
-      const std::string_view name[] = {"script", "load"}, source[] = {"return 1"};
-      const auto& load = *state::command_table().find(name);  // it goes to the control group
-      process.waiting[process.node->router().write({10}, load, 0, source, {})] =
-          [&](const std::string& reply) { answered += reply[0] == '$' ? 1 : 0; };
-    });
-  }
+  const auto count = [&](const std::string& reply) { answered += reply[0] == '$' ? 1 : 0; };
+  for (uint64_t node = 1; node <= 3; ++node)  // it goes to the control group
+    cluster_->post(node, 10, {"script", "load", "return 1"}, count);
   simulation.run_for(milliseconds(20));
   simulation.set_links(usual);
   simulation.run_for(seconds(2));

@@ -2,9 +2,8 @@
 #include <gmock/gmock.h>
 
 #include "coterie/base/features.h"
-#include "coterie/server/node/testing/inspect.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/shard/sharded_node_test_util.h"
 
 namespace coterie::shard::testing {
 namespace {
@@ -16,19 +15,17 @@ class UpgradedShards : public ::testing::TestWithParam<uint64_t> {
   using Exchange = std::pair<std::vector<std::string>, std::string>;
 
   void SetUp() override {
-    cluster.options().replica.feature_level = feature_level_known;
+    cluster.options.replica.feature_level = feature_level_known;
     for (const NodeId id : cluster.simulation.nodes()) {
-      cluster.simulation.crash(id);
-      cluster.simulation.start(id);
+      cluster.restart(id.value);
       hold_level(id.value, released);
     }
     cluster.simulation.run_for(seconds(3));
-    cluster.change({.count = 2});
-    ASSERT_TRUE(cluster.settles());
+    ASSERT_TRUE(cluster.settles_after({.count = 2}));
     for (uint64_t id = 1; id <= 4; ++id) go_on(id);
   }
   void hold_level(uint64_t id, uint16_t level) {
-    cluster.at(id).node->set_parameters({.feature_level_max = level});
+    cluster.node(id).set_parameters({.feature_level_max = level});
   }
 
   // A reply must begin as given. Retries and stale tokens come a whole round after their first use.
@@ -50,19 +47,17 @@ class UpgradedShards : public ::testing::TestWithParam<uint64_t> {
     return all[step % 8];
   }
   void go_on(uint64_t id) {
-    cluster.simulation.poke(NodeId(id), [this, id] {
-      const Exchange sent = exchange(id, steps[id]);
-      cluster.at(id).write(7, sent.first, [this, id, sent](const std::string& reply) {
-        ASSERT_THAT(reply, ::testing::StartsWith(sent.second))
-            << sent.first[0] << " in step " << steps[id];
-        ++steps[id];
-        cluster.simulation.after(milliseconds(15), [this, id] { go_on(id); });
-      });
+    const Exchange sent = exchange(id, steps[id]);
+    cluster.post(id, 7, sent.first, [this, id, sent](const std::string& reply) {
+      ASSERT_THAT(reply, ::testing::StartsWith(sent.second))
+          << sent.first[0] << " in step " << steps[id];
+      ++steps[id];
+      cluster.simulation.after(milliseconds(15), [this, id] { go_on(id); });
     });
   }
   void work_for_two_rounds() {
     const auto before = steps;
-    EXPECT_TRUE(cluster.until([&] {
+    EXPECT_TRUE(cluster.run_until([&] {
       return HasFailure() || std::ranges::all_of(before, [&](const auto& one) {
                return steps[one.first] >= one.second + 16;
              });
@@ -75,14 +70,14 @@ class UpgradedShards : public ::testing::TestWithParam<uint64_t> {
   }
   void expect_level(uint16_t level) {
     for (uint64_t id = 1; id <= 4; ++id) {
-      for (const auto& [group, held] : cluster.at(id).node->held_groups())
+      for (const auto& [group, held] : cluster.node(id).held_groups())
         EXPECT_EQ(node::live_state(*held)->feature_level(), level);
     }
   }
 
   std::map<uint64_t, uint64_t> steps{{1, 0}, {2, 0}, {3, 0}, {4, 0}};  // by node
-  ShardedProcesses cluster{4, GetParam(), nullptr,
-                           [](auto& options) { options.replica.feature_level = released; }};
+  NodeCluster cluster{
+      for_shards(4, GetParam(), [](auto& options) { options.replica.feature_level = released; })};
 };
 
 TEST_P(UpgradedShards, GiveTheSameRepliesBeforeDuringAndAfter) {

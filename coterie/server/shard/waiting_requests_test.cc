@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/shard/sharded_node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::shard::testing {
 namespace {
@@ -10,17 +10,14 @@ namespace {
 class WaitingRequests : public ::testing::Test {
  protected:
   void send(uint64_t connection, const std::vector<std::string>& words) {
-    cluster_.simulation.poke(NodeId(1), [this, connection, words] {
-      cluster_.at(1).write(connection, words, [this, connection](const std::string& reply) {
-        replies_[connection] = reply;
-      });
-    });
+    cluster_.post(1, connection, words,
+                  [=, this](const auto& reply) { replies_[connection] = reply; });
   }
 
   // Its stream moves after half of its timeout.
   void expect_claim_to_end_in_time(const std::function<void()>& move_stream) {
     ASSERT_EQ(
-        cluster_.run({"eval",
+        cluster_.ask({"eval",
                       "return redis.call('xgroup', 'create', KEYS[1], 'block', '$', 'mkstream')",
                       "1", "a"}),
         "+OK\r\n");
@@ -31,17 +28,17 @@ class WaitingRequests : public ::testing::Test {
              ">"});
     cluster_.simulation.run_for(seconds(10));
     move_stream();
-    ASSERT_TRUE(cluster_.until([&] { return replies_.contains(2); }));
+    ASSERT_TRUE(cluster_.run_until([&] { return replies_.contains(2); }));
     EXPECT_EQ(replies_[2], "*-1\r\n");
     EXPECT_GE((cluster_.simulation.now() - began).ms(), 19'990);
     EXPECT_LT((cluster_.simulation.now() - began).ms(), 21'000);
-    cluster_.run({"xadd", "a", "*", "job", "one"});
-    ASSERT_TRUE(cluster_.until([&] { return replies_.contains(3); }));
+    cluster_.ask({"xadd", "a", "*", "job", "one"});
+    ASSERT_TRUE(cluster_.run_until([&] { return replies_.contains(3); }));
     EXPECT_THAT(replies_[3], ::testing::HasSubstr("job"));
   }
 
   std::map<uint64_t, std::string> replies_;
-  ShardedProcesses cluster_{3, 1};
+  NodeCluster cluster_{for_shards()};
 };
 
 TEST_F(WaitingRequests, AClaimKeepsItsTimeoutWhenTheClusterIsSharded) {
@@ -49,8 +46,7 @@ TEST_F(WaitingRequests, AClaimKeepsItsTimeoutWhenTheClusterIsSharded) {
 }
 
 TEST_F(WaitingRequests, AClaimKeepsItsTimeoutWhenItsSlotMoves) {
-  cluster_.change({.count = 1});
-  ASSERT_TRUE(cluster_.settles());
+  ASSERT_TRUE(cluster_.settles_after({.count = 1}));
   expect_claim_to_end_in_time([&] { cluster_.change({.count = 1}); });
 }
 

@@ -1,18 +1,13 @@
 // Commands that need several nodes for their reply, on three whole nodes in a simulated world:
 // PUBLISH, PUBSUB, CLIENT LIST, REDIRECT, WAIT, CLUSTER, SENTINEL and FAILOVER.
-#include <deque>
-#include <list>
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "coterie/server/connection/testing/test_client.h"
-#include "coterie/server/node/testing/inspect.h"
-#include "coterie/server/state/containers/reclaim.h"
-#include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/clients/subscribers.h"
-#include "coterie/tools/trial/cluster/served_node.h"
+#include "coterie/tools/trial/served_test_util.h"
 
 namespace coterie::trial {
 namespace {
@@ -22,87 +17,27 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
 
-class ThreeNodes : public testing::Test {
+class ThreeNodes : public ServedTest {
  protected:
-  struct Client {
-    NodeId node;
-    ServedNode::ConnectionNumber number = 0;
-    resp::ReplyParser parser;
-    std::deque<std::string> replies;
-    bool closed = false;
-  };
+  ThreeNodes() : ServedTest(seconds(5)) {}
 
-  // What earlier tests have left to be freed would shift the schedule.
-  ThreeNodes() { state::reclaim_all(); }
-
-  void add_nodes() {
-    options.log.segment_bytes = 64u << 10;
-    for (uint64_t id = 1; id <= 3; ++id) options.named[NodeId(id)] = fmt::format("n{}:7579", id);
-    for (uint64_t id = 1; id <= 3; ++id) {
-      simulation.add_node(NodeId(id), [this, id](world::World& world) {
-        node::NodeOptions own = options;
-        own.node = NodeId(id);
-        own.resp_address = fmt::format("n{}:7379", id);
-        own.replica.feature_level = id == 3 ? std::min(level_of_third, level_of_all) : level_of_all;
-        return std::make_unique<ServedNode>(world, own);
-      });
-    }
+  std::string text_of(const resp::Value& reply) const override {
+    std::string text = resp::describe(reply);
+    std::erase(text, '"');
+    return text;
   }
-  // Node 1 leads afterwards.
+  // With the options as they are now. Node 1 leads afterwards.
   void start() {
-    add_nodes();
+    restart_all_empty();
+    elect_first();
+  }
+  void elect_first() {
     simulation.run_for(seconds(3));
-    // The leader hands over by itself, since an older one would ignore CLUSTER FAILOVER.
-    const NodeId leader(leader_at(2));
-    simulation.poke(leader, [&] { at(leader).node()->transfer_leadership(NodeId(1)); });
+    hand_over(leader_at(2), 1);  // an older leader would ignore CLUSTER FAILOVER
     simulation.run_for(seconds(1));
     ASSERT_EQ(leader_at(2), 1u);
   }
-  ServedNode& at(NodeId id) { return *static_cast<ServedNode*>(simulation.process(id)); }
-  uint64_t leader_at(uint64_t id) { return at(NodeId(id)).node()->leader().value; }
-
-  Client& connect(uint64_t id) {
-    Client& client = clients.emplace_back();
-    client.node = NodeId(id);
-    const auto receive = [&client](const std::string& bytes, bool closed) {
-      client.closed = closed;
-      client.parser.feed(bytes);
-      while (const auto value = client.parser.next().value()) {
-        client.replies.push_back(resp::describe(*value));
-        std::erase(client.replies.back(), '"');
-      }
-    };
-    simulation.poke(client.node, [&] {
-      client.number = at(client.node).connect(fmt::format("127.0.0.1:{}", clients.size()), receive);
-    });
-    EXPECT_TRUE(simulation.run_until([&] { return client.number != 0; }, seconds(1)));
-    return client;
-  }
-  void send(Client& client, const std::string& lines) {
-    simulation.poke(client.node,
-                    [this, &client, lines] { at(client.node).bytes(client.number, lines + "\n"); });
-  }
-  std::string next(Client& client) {
-    const Instant before = simulation.now();
-    if (!simulation.run_until([&] { return !client.replies.empty(); }, seconds(5)))
-      return "nothing";
-    took = simulation.now() - before;
-    std::string reply = client.replies.front();
-    client.replies.pop_front();
-    return reply;
-  }
-  // The reply to the last of the lines.
-  std::string call(Client& client, const std::string& lines) {
-    send(client, lines);
-    for (auto more = std::count(lines.begin(), lines.end(), '\n'); more > 0; --more) next(client);
-    return next(client);
-  }
-
-  node::NodeOptions options;
-  uint16_t level_of_all = feature_level_known, level_of_third = feature_level_known;
-  Duration took;  // the last reply
-  std::list<Client> clients;
-  sim::Simulation simulation;
+  uint64_t leader_at(uint64_t id) { return node(id).leader().value; }
 };
 
 TEST_F(ThreeNodes, EveryNodeCountsASubscriptionOnceItIsConfirmed) {
@@ -187,12 +122,12 @@ TEST_F(ThreeNodes, AScriptIsToldTheReceiversOfAllNodes) {
 }
 
 TEST_F(ThreeNodes, OlderDataAreServedOnlyOnceAMajorityHasRaisedTheirLevel) {
-  level_of_all = 9;
+  options.replica.feature_level = 9;
   start();
   call(connect(1), "SET k v");
   simulation.run_for(seconds(2));
-  level_of_all = feature_level_known;
-  for (const NodeId id : simulation.nodes()) simulation.crash(id);
+  options.replica.feature_level = feature_level_known;
+  crash_all();
   simulation.start(NodeId(1));
   Client& early = connect(1);
   EXPECT_EQ(call(early, "PING"), "PONG");
@@ -226,11 +161,8 @@ TEST_F(ThreeNodes, ANodeThatHasJustStartedConfirmsOnlyWhatIsCounted) {
   start();
   call(connect(3), "SUBSCRIBE c\nPSUBSCRIBE *");
   Client& publisher = connect(1);
-  simulation.crash(NodeId(3));
-  simulation.start(NodeId(3));
-  ASSERT_TRUE(simulation.run_until(
-      [&] { return simulation.process(NodeId(3)) && node::inspect(at(NodeId(3)).node()); },
-      seconds(1)));
+  restart(3);
+  ASSERT_TRUE(simulation.run_until([&] { return replica(3) != nullptr; }, seconds(1)));
   call(connect(3), "SUBSCRIBE c");
   EXPECT_EQ(call(publisher, "PUBLISH c m"), "1");
 }
@@ -241,7 +173,7 @@ TEST_F(ThreeNodes, SubscribersOfANodeThatDiesOrStopsCountNoLonger) {
   simulation.crash(NodeId(3), {.kind = sim::CrashKind::process});
   simulation.run_for(seconds(2));
   EXPECT_EQ(call(connect(1), "PUBLISH c m"), "1");
-  simulation.poke(NodeId(2), [&] { at(NodeId(2)).hub().subscription_reports().withdraw(); });
+  simulation.poke(NodeId(2), [&] { served(2).hub().subscription_reports().withdraw(); });
   simulation.run_for(milliseconds(100));
   EXPECT_EQ(call(connect(1), "PUBLISH c m"), "0");
 }
@@ -275,8 +207,7 @@ TEST_F(ThreeNodes, InvalidationsReachATargetOnAnotherNode) {
   EXPECT_EQ(next(target), "[message, __redis__:invalidate, [a]]");
   EXPECT_EQ(next(target), "[message, __redis__:invalidate, [b]]");
   // A connection that has the same id after a restart is another one.
-  simulation.crash(NodeId(3));
-  simulation.start(NodeId(3));
+  restart(3);
   simulation.run_for(seconds(2));
   Client& stranger = connect(3);
   ASSERT_EQ(call(stranger, "HELLO 3\nCLIENT ID"), id);
@@ -338,8 +269,8 @@ TEST_F(ThreeNodes, AQuestionOrAnswerThatIsTooLargeIsAnError) {
   send(client, server::request({"PUBSUB", "CHANNELS", name}));
   EXPECT_THAT(next(client), HasSubstr("ask for less"));
   simulation.poke(NodeId(2), [&] {
-    at(NodeId(2)).bytes(at(NodeId(2)).connect("127.0.0.1:99", [](const std::string&, bool) {}),
-                        server::request({"PSUBSCRIBE", name}));
+    served(2).bytes(served(2).connect("127.0.0.1:99", [](const std::string&, bool) {}),
+                    server::request({"PSUBSCRIBE", name}));
   });
   simulation.run_for(milliseconds(50));
   EXPECT_THAT(call(client, "PUBSUB NUMPAT"), HasSubstr("ask for less"));
@@ -423,7 +354,7 @@ TEST_F(ThreeNodes, NoDeadlineIsLostJustAfterTheClocksAreCorrected) {
   simulation.run_for(seconds(3));
   call(client, "SET k v");
   for (const uint64_t id : {2, 3}) simulation.step_wall_clock(NodeId(id), seconds(-86'400));
-  const int64_t end_ms = at(NodeId(2)).node()->now().wall.ms + 3'600'000;
+  const int64_t end_ms = node(2).now().wall.ms + 3'600'000;
   EXPECT_THAT(call(client, fmt::format("SET k v PXAT {}", end_ms)), HasSubstr("log time is ahead"));
 }
 
@@ -541,8 +472,9 @@ TEST_F(ThreeNodes, APauseHoldsForANodeThatHasNotHeardOfIt) {
 }
 
 TEST_F(ThreeNodes, APauseIsRefusedWhileANodeIsOfAnOlderVersion) {
-  level_of_third = first_level_of(Feature::cluster_pauses) - 1;
-  start();
+  options.replica.feature_level = first_level_of(Feature::cluster_pauses) - 1;
+  restart_empty(3);
+  elect_first();
   EXPECT_THAT(call(connect(1), "CLIENT PAUSE 60000 WRITE"),
               HasSubstr("all nodes run this version"));
 }
@@ -559,14 +491,9 @@ TEST_F(ThreeNodes, ANodeThatIsCutOffNamesNoPrimary) {
 }
 
 TEST_F(ThreeNodes, ANewClusterHasAllCommandsThoughItsLeaderHasNotHeardAllNodes) {
-  add_nodes();
-  const auto founded = [&](uint64_t id) {
-    return simulation.process(NodeId(id)) != nullptr &&
-           node::inspect(at(NodeId(id)).node()) != nullptr;
-  };
-  ASSERT_TRUE(simulation.run_until([&] { return founded(1) && founded(2); }, seconds(5)));
+  ASSERT_TRUE(simulation.run_until([&] { return replica(1) && replica(2); }, seconds(5)));
   ASSERT_EQ(leader_at(1), 0u);
-  for (uint64_t id : {1, 2, 3}) simulation.crash(NodeId(id));
+  crash_all();
   for (uint64_t id : {1, 2}) simulation.start(NodeId(id));
   Client &writer = connect(1), &reader = connect(2);
   send(reader, "ZCARD none");

@@ -5,10 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/base/coverage_count.h"
 #include "coterie/server/connection/testing/flow_control_client.h"
-#include "coterie/server/host/node.h"
-#include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/flow_test_util.h"
 #include "coterie/tools/trial/plan_settings.h"
 
@@ -100,22 +97,20 @@ class ClusterRun {
     sim::SimOptions options = simulation_options(plan_);
     if (random_.chance(0.5))
       options.link.bytes_per_second = static_cast<uint64_t>(random_.between(2, 100)) * 1'000'000;
-    simulation_.emplace(options);
-    for (uint64_t id = 1; id <= nodes; ++id) {
-      simulation_->add_node(NodeId(id), [this, id](world::World& world) {
-        server::Settings settings = settings_;
-        settings.want_turn = [&world] { world.want_turn(); };
-        return std::make_unique<FlowNode>(world, node_options(plan_, NodeId(id)), settings);
-      });
-    }
+    cluster_.emplace(ClusterSetup{
+        .nodes = nodes,
+        .seed = options.seed,
+        .world = options,
+        .adjust = [this](node::NodeOptions& own) { own = node_options(plan_, own.node); },
+        .host = flow_nodes(settings_)});
   }
 
   void check(Totals& totals) {
-    ASSERT_TRUE(simulation_->run_until([&] { return leader() != NodeId(); }, patience));
+    ASSERT_TRUE(cluster_->run_until([&] { return leader() != NodeId(); }, patience));
     const NodeId first_leader = leader();
     clients_.resize(pipelines_.size());
     for (size_t i = 0; i < pipelines_.size(); ++i) begin(i);
-    const bool ended = simulation_->run_until([&] { return waiting_ == 0; }, patience);
+    const bool ended = cluster_->run_until([&] { return waiting_ == 0; }, patience);
     size_t closed = 0;
     for (size_t i = 0; i < pipelines_.size(); ++i) {
       const PipelineClient& client = *clients_[i];
@@ -151,19 +146,18 @@ class ClusterRun {
     return usual;
   }
 
-  FlowNode& at(NodeId id) { return *static_cast<FlowNode*>(simulation_->process(id)); }
+  FlowNode& at(NodeId id) { return *cluster_->at<FlowNode>(id.value); }
 
   NodeId leader() {
-    for (const NodeId id : simulation_->nodes()) {
-      const raft::Raft* raft = at(id).raft();
-      if (raft != nullptr && raft->committed_in_term()) return id;
+    for (const NodeId id : cluster_->simulation.nodes()) {
+      if (cluster_->replica(id.value) && cluster_->machine(id.value).committed_in_term()) return id;
     }
     return {};
   }
 
   void begin(size_t i) {
     ++waiting_;
-    simulation_->poke(pipelines_[i].node, [this, i] {
+    cluster_->simulation.poke(pipelines_[i].node, [this, i] {
       clients_[i] = &at(pipelines_[i].node).connect(pipelines_[i].way, pipelines_[i].requests);
       look(i);
     });
@@ -172,12 +166,12 @@ class ClusterRun {
   // The client at its socket, again and again.
   void look(size_t i) {
     PipelineClient& client = *clients_[i];
-    if (client.client_works()) simulation_->poke(pipelines_[i].node);
+    if (client.client_works()) cluster_->simulation.poke(pipelines_[i].node);
     if (client.gone() || client.received.ends_with(last_reply)) {
       --waiting_;
       return;
     }
-    simulation_->after(pipelines_[i].pace, [this, i] { look(i); });
+    cluster_->simulation.after(pipelines_[i].pace, [this, i] { look(i); });
   }
 
   Random random_;
@@ -188,7 +182,7 @@ class ClusterRun {
   Plan plan_;
   server::Settings settings_;
   std::vector<std::string> lines_;
-  std::optional<sim::Simulation> simulation_;
+  std::optional<NodeCluster> cluster_;
 };
 
 TEST(ClusterFlowControl, EveryPipelineGetsItsRepliesOrIsClosedAtALimitThatItReached) {
@@ -208,7 +202,7 @@ TEST(ClusterFlowControl, EveryPipelineGetsItsRepliesOrIsClosedAtALimitThatItReac
 
 TEST(BackPressure, AFullCacheRefusesNoWrite) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
-    for (const FlowCluster cluster : {FlowCluster{1, 0, seed}, {3, 0, seed}, {3, 3, seed}}) {
+    for (const FlowShape cluster : {FlowShape{1, 0, seed}, {3, 0, seed}, {3, 3, seed}}) {
       for (const Growth growth : {Growth::by_values, Growth::by_offsets, Growth::by_transactions}) {
         EXPECT_EQ(writes_to_full_cache(cluster, growth), "")
             << cluster.text() << ", growth " << static_cast<int>(growth);
@@ -223,7 +217,7 @@ TEST(BackPressure, TheLeaderPacesWritesAtOlderLevelsToo) {
 
 TEST(BackPressure, ClientsThatKeepReadingGetAllTheirLargeReplies) {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
-    for (const FlowCluster cluster : {FlowCluster{3, 0, seed}, {3, 3, seed}, {5, 3, seed}}) {
+    for (const FlowShape cluster : {FlowShape{3, 0, seed}, {3, 3, seed}, {5, 3, seed}}) {
       for (const Readers readers : {Readers{.keys = 1},
                                     {},
                                     {.writes_between = true},

@@ -12,10 +12,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/server/connection/testing/flow_control_client.h"
-#include "coterie/server/host/node.h"
-#include "coterie/server/node/messages/shard_health.h"
-#include "coterie/server/node/testing/inspect.h"
-#include "coterie/tools/sim/simulation.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::trial {
 
@@ -37,10 +34,6 @@ class FlowNode final : public world::Process {
   }
   const server::Hub& hub() const { return hub_; }
   node::Node& node() { return *node_; }
-  const raft::Raft* raft() const {
-    return node::inspect(node_->control()) == nullptr ? nullptr
-                                                      : &node::inspect(node_->control())->raft();
-  }
 
   void on_frame(NodeId from, Payload frame) override { node_->on_frame(from, std::move(frame)); }
   void on_link(NodeId peer, world::LinkChange change) override { node_->on_link(peer, change); }
@@ -62,7 +55,18 @@ class FlowNode final : public world::Process {
   std::vector<std::unique_ptr<server::PipelineClient>> clients_;
 };
 
-struct FlowCluster {
+// For ClusterSetup::host.
+inline auto flow_nodes(const server::Settings& settings) {
+  return [settings](world::World& world, const node::NodeOptions& options) {
+    server::Settings own = settings;
+    own.want_turn = [&world] { world.want_turn(); };
+    auto process = std::make_unique<FlowNode>(world, options, own);
+    node::Node* node = &process->node();
+    return ClusterSetup::Host{std::move(process), node};
+  };
+}
+
+struct FlowShape {
   uint64_t nodes = 3;
   uint64_t groups = 0;  // 0: not sharded
   uint64_t seed = 1;
@@ -73,7 +77,7 @@ struct FlowCluster {
   }
 };
 
-class FlowRun {
+class FlowRun : private NodeCluster {
  public:
   static constexpr uint64_t ceiling_bytes = 6u << 20, output_bytes = 8u << 20;
 
@@ -88,30 +92,21 @@ class FlowRun {
     }
   };
 
-  explicit FlowRun(const FlowCluster& cluster) : simulation_(seeded(cluster.seed)) {
-    node::NodeOptions options;
-    options.replica.memory_ceiling = ceiling_bytes;
-    options.replica.feature_level = cluster.feature_level;
-    for (uint64_t id = 1; id <= cluster.nodes; ++id)
-      options.named[NodeId(id)] = fmt::format("host{}:1", id);
-    for (uint64_t id = 1; id <= cluster.nodes; ++id) {
-      options.node = NodeId(id);
-      simulation_.add_node(options.node, [options](world::World& world) {
-        server::Settings settings;
-        settings.limits.output = {.total_bytes_max = output_bytes,
-                                  .window_bytes = output_bytes / 8};
-        settings.limits.input.total_bytes_max = output_bytes / 2;
-        settings.limits.pending_bytes_max = output_bytes / 4;
-        settings.want_turn = [&world] { world.want_turn(); };
-        return std::make_unique<FlowNode>(world, options, settings);
-      });
-    }
-    simulation_.run_for(seconds(4));
-    if (cluster.groups == 0) return;
-    node::Shards& shards = *at(1).node().shards();
-    simulation_.poke(NodeId(1), [&] { shards.change({.count = cluster.groups}); });
-    const auto settled = [&] { return shards.health() && shards.health()->settled(); };
-    for (int i = 0; i < 60 && !settled(); ++i) simulation_.run_for(seconds(1));
+  explicit FlowRun(const FlowShape& shape)
+      : NodeCluster({.nodes = shape.nodes,
+                     .seed = shape.seed,
+                     .address = "host{}:1",
+                     .limits =
+                         [&](node::NodeOptions& all) {
+                           all.replica.memory_ceiling = ceiling_bytes;
+                           all.replica.feature_level = shape.feature_level;
+                         },
+                     .host = flow_nodes(small_buffers())}) {
+    simulation.run_for(seconds(4));
+    if (shape.groups == 0) return;
+    post(1, [&](node::Node& node) { return node.shards()->change({.count = shape.groups}); });
+    const auto settled = [&] { return health() && health()->settled(); };
+    for (int i = 0; i < 60 && !settled(); ++i) simulation.run_for(seconds(1));
     COTERIE_ASSERT(settled());
   }
 
@@ -120,24 +115,24 @@ class FlowRun {
                    size_t bytes_a_ms = 1u << 20) {
     std::vector<server::PipelineClient*> clients(talks.size());
     for (size_t i = 0; i < talks.size(); ++i) {
-      simulation_.poke(NodeId(talks[i].node), [&, i] {
-        clients[i] =
-            &at(talks[i].node).connect({bytes_a_ms, bytes_a_ms, 64u << 10}, talks[i].requests);
+      simulation.poke(NodeId(talks[i].node), [&, i] {
+        clients[i] = &at<FlowNode>(talks[i].node)
+                          ->connect({bytes_a_ms, bytes_a_ms, 64u << 10}, talks[i].requests);
       });
     }
-    simulation_.run_until([&] { return std::ranges::count(clients, nullptr) == 0; }, patience);
+    simulation.run_until([&] { return std::ranges::count(clients, nullptr) == 0; }, patience);
     const uint64_t held_bytes_max = output_bytes * (talks.size() == 1 ? 1 : 2);
     size_t done = 0;
     for (Duration time; done < talks.size() && time < patience; time = time + milliseconds(1)) {
       done = 0;
       for (size_t i = 0; i < talks.size(); ++i) {
-        if (clients[i]->client_works()) simulation_.poke(NodeId(talks[i].node));
+        if (clients[i]->client_works()) simulation.poke(NodeId(talks[i].node));
         if (clients[i]->gone()) return "a client is closed";
-        if (at(talks[i].node).hub().clients().memory_bytes() > held_bytes_max)
+        if (at<FlowNode>(talks[i].node)->hub().clients().memory_bytes() > held_bytes_max)
           return "replies pile up";
         done += clients[i]->received.size() >= talks[i].replies.size() ? 1 : 0;
       }
-      simulation_.run_for(milliseconds(1));
+      simulation.run_for(milliseconds(1));
     }
     for (size_t i = 0; i < talks.size(); ++i) {
       if (!talks[i].replies.starts_with(clients[i]->received))
@@ -147,22 +142,21 @@ class FlowRun {
   }
 
  private:
-  static sim::SimOptions seeded(uint64_t seed) {
-    sim::SimOptions options;
-    options.seed = seed;
-    return options;
+  static server::Settings small_buffers() {
+    server::Settings settings;
+    settings.limits.output = {.total_bytes_max = output_bytes, .window_bytes = output_bytes / 8};
+    settings.limits.input.total_bytes_max = output_bytes / 2;
+    settings.limits.pending_bytes_max = output_bytes / 4;
+    return settings;
   }
-  FlowNode& at(uint64_t id) { return *static_cast<FlowNode*>(simulation_.process(NodeId(id))); }
-
-  sim::Simulation simulation_;
 };
 
 // By offsets, a request adds far more than its own size.
 enum class Growth : uint8_t { by_values, by_offsets, by_transactions };
 
 // maxmemory is at the ceiling, and clients at all nodes write four times as much.
-inline std::string writes_to_full_cache(const FlowCluster& cluster, Growth growth) {
-  FlowRun run(cluster);
+inline std::string writes_to_full_cache(const FlowShape& shape, Growth growth) {
+  FlowRun run(shape);
   FlowRun::Talk setup;
   setup.add({"CONFIG", "SET", "maxmemory", std::to_string(FlowRun::ceiling_bytes),
              "maxmemory-policy", "allkeys-lru"});
@@ -171,7 +165,7 @@ inline std::string writes_to_full_cache(const FlowCluster& cluster, Growth growt
   std::vector<FlowRun::Talk> talks(60);
   for (size_t i = 0; i < 4 * talks.size(); ++i) {
     FlowRun::Talk& talk = talks[i % talks.size()];
-    talk.node = 1 + i % cluster.nodes;
+    talk.node = 1 + i % shape.nodes;
     const std::string key = std::to_string(i);
     if (growth == Growth::by_values) {
       talk.add({"SET", key, std::string(100'000, 'v')});
@@ -195,10 +189,10 @@ struct Readers {
 };
 
 // Slow clients of one node ask for several times as much as it may hold for them.
-inline std::string large_reads(const FlowCluster& cluster, const Readers& readers) {
+inline std::string large_reads(const FlowShape& shape, const Readers& readers) {
   const auto value = [](size_t key) { return std::string(100'000, static_cast<char>('a' + key)); };
-  FlowRun run(cluster);
-  FlowRun::Talk setup{.node = 1 + cluster.seed % cluster.nodes};
+  FlowRun run(shape);
+  FlowRun::Talk setup{.node = 1 + shape.seed % shape.nodes};
   for (size_t key = 0; key < readers.keys; ++key)
     setup.add({"SET", std::to_string(key), value(key)});
   if (std::string wrong = run.hold({setup}, seconds(5)); !wrong.empty()) return wrong;
@@ -215,13 +209,13 @@ inline std::string large_reads(const FlowCluster& cluster, const Readers& reader
 }
 
 // The replies fit, but the requests behind them do not.
-inline std::string long_pipeline_behind_large_reads(const FlowCluster& cluster) {
+inline std::string long_pipeline_behind_large_reads(const FlowShape& shape) {
   const std::string value(100'000, 'v');
   FlowRun::Talk talk;
   talk.add({"SET", "key", value});
   for (int i = 0; i < 60; ++i) talk.add({"GET", "key"}, "$100000\r\n" + value + "\r\n");
   for (int i = 0; i < 100; ++i) talk.add({"SET", "key", value});
-  return FlowRun(cluster).hold({talk}, seconds(10), 64'000);
+  return FlowRun(shape).hold({talk}, seconds(10), 64'000);
 }
 
 }  // namespace coterie::trial

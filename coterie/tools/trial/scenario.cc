@@ -104,41 +104,14 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   text += fmt::format("keys {}\n", plan.keys);
   if (plan.restricted != 0) text += fmt::format("restricted {}\n", plan.restricted);
   if (plan.recipes != 0) text += fmt::format("recipes {}\n", plan.recipes);
-  if (plan.dependent_jobs) text += "dependent-jobs yes\n";
   if (plan.feeds != 0) text += fmt::format("feeds {}\n", plan.feeds);
   if (plan.eventual != 0) text += fmt::format("eventual {}\n", plan.eventual);
   if (plan.value_bytes != 0) text += fmt::format("value-bytes {}\n", plan.value_bytes);
   text +=
       fmt::format("early {}\nfreeze {}\n", plan.early ? "yes" : "no", plan.freeze ? "yes" : "no");
-  if (plan.encryption) text += "encryption yes\n";
-  if (plan.zones) text += "sites yes\n";
-  if (plan.shard_first) text += "shard-first yes\n";
-  if (plan.leases) text += "leases yes\n";
-  if (plan.governor) text += "governor yes\n";
-  if (plan.tiering) text += "tiering yes\n";
-  if (plan.tiny_blocks) text += "tiny-blocks yes\n";
-  if (plan.value_damage) text += "value-damage yes\n";
-  if (plan.readers) text += "readers yes\n";
-  if (plan.logins) text += "logins yes\n";
-  if (plan.replays) text += "replays yes\n";
-  if (plan.many_names) text += "many-names yes\n";
-  if (plan.ambushes) text += "ambushes yes\n";
-  if (plan.witness) text += "witness yes\n";
-  if (plan.reuse) text += "reuse yes\n";
-  if (plan.upkeep) text += "upkeep yes\n";
-  if (plan.self_repair) text += "self-repair yes\n";
-  if (plan.copy_starts) text += "copy-starts yes\n";
-  if (plan.backups) text += "backups yes\n";
-  if (plan.chores) text += "chores yes\n";
-  if (plan.erasures) text += "erasures yes\n";
-  if (plan.imports) text += "imports yes\n";
-  if (plan.kills) text += "kills yes\n";
-  if (plan.shapes) text += "shapes yes\n";
-  if (plan.calm) text += "calm yes\n";
-  if (plan.faulty_minority) text += "faulty-minority yes\n";
-  if (plan.absence) text += "absence yes\n";
-  if (plan.recovery) text += "recovery yes\n";
-  if (plan.clock_error) text += "clock-error yes\n";
+  for (const auto& [name, member] : plan_switches) {
+    if (plan.*member) text += fmt::format("{} yes\n", name);
+  }
   if (plan.frozen_ms != 0) text += fmt::format("frozen {}ms\n", plan.frozen_ms);
   for_each_knob(plan.knobs, [&](std::string_view name, uint64_t value) {
     if (value != 0) text += fmt::format("knob {} {}\n", name, value);

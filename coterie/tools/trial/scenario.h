@@ -20,6 +20,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "coterie/base/result.h"
 #include "coterie/tools/trial/plan/decisions.h"
@@ -35,6 +36,40 @@ struct Scenario {
   Plan plan;
 
   bool operator==(const Scenario&) const = default;
+};
+
+// The lines `NAME yes` that switch a feature on.
+inline constexpr std::pair<std::string_view, bool Plan::*> plan_switches[] = {
+    {"dependent-jobs", &Plan::dependent_jobs},
+    {"encryption", &Plan::encryption},
+    {"sites", &Plan::zones},
+    {"shard-first", &Plan::shard_first},
+    {"leases", &Plan::leases},
+    {"governor", &Plan::governor},
+    {"tiering", &Plan::tiering},
+    {"tiny-blocks", &Plan::tiny_blocks},
+    {"value-damage", &Plan::value_damage},
+    {"readers", &Plan::readers},
+    {"logins", &Plan::logins},
+    {"replays", &Plan::replays},
+    {"many-names", &Plan::many_names},
+    {"ambushes", &Plan::ambushes},
+    {"witness", &Plan::witness},
+    {"reuse", &Plan::reuse},
+    {"upkeep", &Plan::upkeep},
+    {"self-repair", &Plan::self_repair},
+    {"copy-starts", &Plan::copy_starts},
+    {"backups", &Plan::backups},
+    {"chores", &Plan::chores},
+    {"erasures", &Plan::erasures},
+    {"imports", &Plan::imports},
+    {"kills", &Plan::kills},
+    {"shapes", &Plan::shapes},
+    {"calm", &Plan::calm},
+    {"faulty-minority", &Plan::faulty_minority},
+    {"absence", &Plan::absence},
+    {"recovery", &Plan::recovery},
+    {"clock-error", &Plan::clock_error},
 };
 
 // Remarks that stand behind lines: what a conversation says, what a lost frame was.

@@ -1,6 +1,6 @@
 // Reads scenarios. See scenario.h.
 #include <algorithm>
-#include <iterator>
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -44,7 +44,7 @@ bool parse_ranges(std::string_view text, std::set<uint64_t>& numbers) {
 struct Setting {
   std::string_view name;
   std::string takes;
-  bool (*read)(std::string_view value, Scenario& scenario);
+  std::function<bool(std::string_view value, Scenario& scenario)> read;
 };
 
 template <class Number>
@@ -84,14 +84,20 @@ bool read_failure(std::string_view word, Scenario& scenario) {
   return false;
 }
 
-template <uint32_t Plan::*count>
-bool read_further_clients(std::string_view value, Scenario& scenario) {
-  return read_number_to(value, 0, 50, scenario.plan.*count);
+Setting number_setting(std::string_view name, uint32_t Plan::*member, uint64_t least,
+                       uint64_t most) {
+  return {name,
+          least == 0 ? fmt::format("a whole number up to {}", most)
+                     : fmt::format("a whole number from {} to {}", least, most),
+          [=](std::string_view value, Scenario& scenario) {
+            return read_number_to(value, least, most, scenario.plan.*member);
+          }};
 }
 
-template <bool Plan::*member>
-bool read_plan_switch(std::string_view value, Scenario& scenario) {
-  return read_switch(value, scenario.plan.*member);
+Setting switch_setting(std::string_view name, bool Plan::*member) {
+  return {name, "yes or no", [=](std::string_view value, Scenario& scenario) {
+            return read_switch(value, scenario.plan.*member);
+          }};
 }
 
 std::vector<Setting> settings_with_values() {
@@ -106,18 +112,9 @@ std::vector<Setting> settings_with_values() {
        [](std::string_view value, Scenario& scenario) {
          return read_number_to(value, 0, UINT64_MAX, scenario.plan.seed);
        }},
-      {"nodes", "a whole number from 1 to 9",
-       [](std::string_view value, Scenario& scenario) {
-         return read_number_to(value, 1, 9, scenario.plan.nodes);
-       }},
-      {"spares", "a whole number up to 8",
-       [](std::string_view value, Scenario& scenario) {
-         return read_number_to(value, 0, 8, scenario.plan.spares);
-       }},
-      {"shards", "a whole number up to 16",
-       [](std::string_view value, Scenario& scenario) {
-         return read_number_to(value, 0, 16, scenario.plan.shards);
-       }},
+      number_setting("nodes", &Plan::nodes, 1, 9),
+      number_setting("spares", &Plan::spares, 0, 8),
+      number_setting("shards", &Plan::shards, 0, 16),
       {"duration", "a time from 1ms to 1h, such as 1800ms",
        [](std::string_view value, Scenario& scenario) {
          return parse_ms(value, scenario.plan.duration) &&
@@ -131,62 +128,22 @@ std::vector<Setting> settings_with_values() {
        [](std::string_view value, Scenario& scenario) {
          return read_time_to(value, milliseconds(1), seconds(3'600), scenario.plan.frozen_ms);
        }},
-      {"keys", "a whole number from 1 to 1000",
-       [](std::string_view value, Scenario& scenario) {
-         return read_number_to(value, 1, 1'000, scenario.plan.keys);
-       }},
-      {"restricted", "a whole number up to 50", read_further_clients<&Plan::restricted>},
-      {"recipes", "a whole number up to 50", read_further_clients<&Plan::recipes>},
-      {"feeds", "a whole number up to 50", read_further_clients<&Plan::feeds>},
-      {"eventual", "a whole number up to 50", read_further_clients<&Plan::eventual>},
-      {"value-bytes", "a whole number up to 1048576",
-       [](std::string_view value, Scenario& scenario) {
-         return read_number_to(value, 0, 1 << 20, scenario.plan.value_bytes);
-       }},
-  };
-}
-
-std::vector<Setting> yes_or_no_settings() {
-  return {
-      {"dependent-jobs", "yes or no", read_plan_switch<&Plan::dependent_jobs>},
-      {"early", "yes or no", read_plan_switch<&Plan::early>},
-      {"encryption", "yes or no", read_plan_switch<&Plan::encryption>},
-      {"leases", "yes or no", read_plan_switch<&Plan::leases>},
-      {"governor", "yes or no", read_plan_switch<&Plan::governor>},
-      {"tiering", "yes or no", read_plan_switch<&Plan::tiering>},
-      {"witness", "yes or no", read_plan_switch<&Plan::witness>},
-      {"reuse", "yes or no", read_plan_switch<&Plan::reuse>},
-      {"tiny-blocks", "yes or no", read_plan_switch<&Plan::tiny_blocks>},
-      {"value-damage", "yes or no", read_plan_switch<&Plan::value_damage>},
-      {"readers", "yes or no", read_plan_switch<&Plan::readers>},
-      {"logins", "yes or no", read_plan_switch<&Plan::logins>},
-      {"replays", "yes or no", read_plan_switch<&Plan::replays>},
-      {"many-names", "yes or no", read_plan_switch<&Plan::many_names>},
-      {"ambushes", "yes or no", read_plan_switch<&Plan::ambushes>},
-      {"upkeep", "yes or no", read_plan_switch<&Plan::upkeep>},
-      {"self-repair", "yes or no", read_plan_switch<&Plan::self_repair>},
-      {"copy-starts", "yes or no", read_plan_switch<&Plan::copy_starts>},
-      {"backups", "yes or no", read_plan_switch<&Plan::backups>},
-      {"chores", "yes or no", read_plan_switch<&Plan::chores>},
-      {"erasures", "yes or no", read_plan_switch<&Plan::erasures>},
-      {"imports", "yes or no", read_plan_switch<&Plan::imports>},
-      {"kills", "yes or no", read_plan_switch<&Plan::kills>},
-      {"shapes", "yes or no", read_plan_switch<&Plan::shapes>},
-      {"calm", "yes or no", read_plan_switch<&Plan::calm>},
-      {"faulty-minority", "yes or no", read_plan_switch<&Plan::faulty_minority>},
-      {"absence", "yes or no", read_plan_switch<&Plan::absence>},
-      {"recovery", "yes or no", read_plan_switch<&Plan::recovery>},
-      {"clock-error", "yes or no", read_plan_switch<&Plan::clock_error>},
-      {"shard-first", "yes or no", read_plan_switch<&Plan::shard_first>},
-      {"sites", "yes or no", read_plan_switch<&Plan::zones>},
-      {"freeze", "yes or no", read_plan_switch<&Plan::freeze>},
+      number_setting("keys", &Plan::keys, 1, 1'000),
+      number_setting("restricted", &Plan::restricted, 0, 50),
+      number_setting("recipes", &Plan::recipes, 0, 50),
+      number_setting("feeds", &Plan::feeds, 0, 50),
+      number_setting("eventual", &Plan::eventual, 0, 50),
+      number_setting("value-bytes", &Plan::value_bytes, 0, 1 << 20),
   };
 }
 
 const std::vector<Setting>& scenario_settings() {
   static const std::vector<Setting> all = [] {
     std::vector<Setting> settings = settings_with_values();
-    std::ranges::move(yes_or_no_settings(), std::back_inserter(settings));
+    settings.push_back(switch_setting("early", &Plan::early));
+    settings.push_back(switch_setting("freeze", &Plan::freeze));
+    for (const auto& [name, member] : plan_switches)
+      settings.push_back(switch_setting(name, member));
     return settings;
   }();
   return all;

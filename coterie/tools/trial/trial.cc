@@ -366,7 +366,8 @@ class Trial {
       runner->move_to(healed);
       runner->finish();
     }
-    access_.finish(healed);
+    access_.finish();
+    access_.move_to(healed);
     eventual_.finish();
     zones_.finish();
     if (recipes_) recipes_->finish();

@@ -1,14 +1,10 @@
 // Zones, drains and reads with bounds, on three whole nodes in a simulated world.
-#include <deque>
-#include <list>
 
-#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/state/containers/reclaim.h"
-#include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/scenario.h"
+#include "coterie/tools/trial/served_test_util.h"
 #include "coterie/tools/trial/trial.h"
 
 namespace coterie::trial {
@@ -19,86 +15,32 @@ using ::testing::Not;
 using ::testing::StartsWith;
 
 // Node 1 is in zone a, node 2 in b and node 3 in c. Node 1 leads at first.
-class ThreeZones : public ::testing::Test {
+class ThreeZones : public ServedTest {
  protected:
-  struct Caller {
-    NodeId node;
-    ServedNode::ConnectionNumber number = 0;
-    resp::ReplyParser parser;
-    std::deque<std::string> replies;
-    bool closed = false;
-  };
+  ThreeZones()
+      : ServedTest(seconds(12),
+                   [](node::NodeOptions& own) { own.zone = "abc"[own.node.value - 1]; }) {}
 
-  void start() {
-    state::reclaim_all();
-    for (uint64_t id = 1; id <= 3; ++id) {
-      simulation.add_node(NodeId(id), [id](world::World& world) {
-        node::NodeOptions own;
-        own.log.segment_bytes = 64u << 10;
-        for (uint64_t i = 1; i <= 3; ++i) own.named[NodeId(i)] = fmt::format("n{}:7579", i);
-        own.node = NodeId(id);
-        own.zone = std::string(1, static_cast<char>('a' + id - 1));
-        own.resp_address = fmt::format("n{}:7379", id);
-        return std::make_unique<ServedNode>(world, own);
-      });
-    }
+  std::string text_of(const resp::Value& reply) const override {
+    return reply.text.empty() ? resp::describe(reply) : reply.text;
+  }
+  void SetUp() override {
     simulation.run_for(seconds(2));
     call(connect(1), "CLUSTER FAILOVER");
     ASSERT_TRUE(comes_to_lead(1));
     simulation.run_for(milliseconds(500));
   }
-  ServedNode& at(uint64_t id) { return *static_cast<ServedNode*>(simulation.process(NodeId(id))); }
-  node::ControlGroup& node_at(uint64_t id) { return *at(id).node(); }
-  bool leads(uint64_t id) { return node_at(id).leader() == NodeId(id); }
+  bool leads(uint64_t id) { return control(id).leader() == NodeId(id); }
   bool comes_to_lead(uint64_t id, Duration within = seconds(2)) {
     return simulation.run_until([&] { return leads(id); }, within);
   }
-  bool is_closed(const Caller& caller, Duration within) {
+  bool is_closed(const Client& caller, Duration within) {
     return simulation.run_until([&] { return caller.closed; }, within);
   }
-
-  Caller& connect(uint64_t id) {
-    Caller& caller = callers.emplace_back();
-    caller.node = NodeId(id);
-    const auto receive = [&caller](const std::string& bytes, bool closed) {
-      caller.closed = closed;
-      caller.parser.feed(bytes);
-      while (const auto value = caller.parser.next().value())
-        caller.replies.push_back(value->text.empty() ? resp::describe(*value) : value->text);
-    };
-    simulation.poke(caller.node, [&] { caller.number = at(id).connect("127.0.0.1:1", receive); });
-    EXPECT_TRUE(simulation.run_until([&] { return caller.number != 0; }, seconds(1)));
-    return caller;
-  }
-  void send(Caller& caller, const std::string& lines) {
-    simulation.poke(caller.node, [this, &caller, lines] {
-      at(caller.node.value).bytes(caller.number, lines + "\n");
-    });
-  }
-  std::string next(Caller& caller) {
-    const Instant before = simulation.now();
-    if (!simulation.run_until([&] { return !caller.replies.empty(); }, seconds(12)))
-      return "nothing";
-    took = simulation.now() - before;
-    std::string reply = caller.replies.front();
-    caller.replies.pop_front();
-    return reply;
-  }
-  // The reply to the last of the lines.
-  std::string call(Caller& caller, const std::string& lines) {
-    send(caller, lines);
-    for (auto more = std::count(lines.begin(), lines.end(), '\n'); more > 0; --more) next(caller);
-    return next(caller);
-  }
-
-  Duration took;  // the last reply
-  std::list<Caller> callers;
-  sim::Simulation simulation;
 };
 
 TEST_F(ThreeZones, ANodeThatIsCutOffServesOnlyWithinTheBound) {
-  start();
-  Caller &reader = connect(3), &plain = connect(3);
+  Client &reader = connect(3), &plain = connect(3);
   call(connect(1), "SET key old");
   simulation.run_for(milliseconds(400));
   simulation.partition({NodeId(3)});
@@ -125,8 +67,7 @@ TEST_F(ThreeZones, ANodeThatIsCutOffServesOnlyWithinTheBound) {
 }
 
 TEST_F(ThreeZones, ABoundOfZeroIsMetWhileRequestsKeepComing) {
-  start();
-  Caller& reader = connect(2);
+  Client& reader = connect(2);
   call(reader, "SET key value\nCOTERIE READONLY MAXSTALE 0");
   for (int i = 0; i < 100; ++i) {
     send(reader, "GET key");
@@ -137,8 +78,7 @@ TEST_F(ThreeZones, ABoundOfZeroIsMetWhileRequestsKeepComing) {
 }
 
 TEST_F(ThreeZones, AReadWaitsForTheWriteOfItsToken) {
-  start();
-  Caller &writer = connect(1), &reader = connect(3);
+  Client &writer = connect(1), &reader = connect(3);
   simulation.partition({NodeId(3)});
   const std::string token = call(writer, "SET key 1\nCOTERIE READTOKEN");
   EXPECT_THAT(call(writer, "MULTI\nSET other 1\nCOTERIE READTOKEN\nEXEC"),
@@ -153,8 +93,7 @@ TEST_F(ThreeZones, AReadWaitsForTheWriteOfItsToken) {
 }
 
 TEST_F(ThreeZones, AfterABadTokenReadsAreLinearizable) {
-  start();
-  Caller& reader = connect(3);
+  Client& reader = connect(3);
   const std::string token = call(connect(1), "SET key 1\nCOTERIE READTOKEN");
   const std::string forged = token.substr(0, 33) + "ffffffffffffffff";
   EXPECT_THAT(call(reader, "COTERIE READONLY AFTER " + forged + "\nGET key"),
@@ -175,8 +114,7 @@ TEST_F(ThreeZones, AfterABadTokenReadsAreLinearizable) {
 }
 
 TEST_F(ThreeZones, ADrainClosesIdleClientsFirstAndBusyOnesAfterTheGraceTime) {
-  start();
-  Caller &idle = connect(1), &in_multi = connect(1), &blocked = connect(1), &kept = connect(1),
+  Client &idle = connect(1), &in_multi = connect(1), &blocked = connect(1), &kept = connect(1),
          &admin = connect(1), &moving = connect(1), &elsewhere = connect(2);
   call(idle, "GET key");
   call(in_multi, "MULTI\nGET key");
@@ -203,19 +141,17 @@ TEST_F(ThreeZones, ADrainClosesIdleClientsFirstAndBusyOnesAfterTheGraceTime) {
 }
 
 TEST_F(ThreeZones, ADrainOutlastsARestartAndTheNodeStillVotes) {
-  start();
   EXPECT_EQ(call(connect(2), "COTERIE DRAIN 3"), "OK");
-  simulation.crash(NodeId(3));
-  simulation.start(NodeId(3));
+  restart(3);
   const auto takes_clients = [&] {
-    return node_at(3).not_ready_reason().empty() && node_at(3).drain_reason().empty();
+    return control(3).not_ready_reason().empty() && control(3).drain_reason().empty();
   };
   EXPECT_FALSE(simulation.run_until(takes_clients, seconds(3)));
   EXPECT_THAT(call(connect(1), "COTERIE TRANSFER 3"), StartsWith("ERR"));
   simulation.crash(NodeId(1));
   EXPECT_TRUE(comes_to_lead(2));
   simulation.run_for(seconds(3));  // until node 1 counts as silent
-  Caller& admin = connect(2);
+  Client& admin = connect(2);
   EXPECT_THAT(call(admin, "COTERIE DRAINS"), HasSubstr(R"("voters_left":1,"majority_left":false)"));
   EXPECT_EQ(call(admin, "COTERIE UNDRAIN 3"), "1");
   EXPECT_EQ(call(admin, "COTERIE UNDRAIN 3"), "0");
@@ -223,8 +159,7 @@ TEST_F(ThreeZones, ADrainOutlastsARestartAndTheNodeStillVotes) {
 }
 
 TEST_F(ThreeZones, DrainedNodesServeWhileNobodyElseCan) {
-  start();
-  Caller& caller = connect(1);
+  Client& caller = connect(1);
   call(caller, "COTERIE DRAIN 2 GRACE 0");
   simulation.crash(NodeId(3));
   simulation.run_for(milliseconds(200));
@@ -237,8 +172,7 @@ TEST_F(ThreeZones, DrainedNodesServeWhileNobodyElseCan) {
 }
 
 TEST_F(ThreeZones, DrainsThatMakeNoSenseAreRefused) {
-  start();
-  Caller& admin = connect(2);
+  Client& admin = connect(2);
   EXPECT_EQ(call(admin, "COTERIE DRAIN 4"), "ERR node 4 is not a member");
   EXPECT_THAT(call(admin, "COTERIE DRAIN d"), HasSubstr("the zones are a, b, c"));
   EXPECT_THAT(call(admin, "COTERIE DRAIN 01"), HasSubstr("a node is a number"));
@@ -252,7 +186,6 @@ TEST_F(ThreeZones, DrainsThatMakeNoSenseAreRefused) {
 }
 
 TEST_F(ThreeZones, APreferredNodeThatKeepsFailingIsTriedLessAndLessOften) {
-  start();
   call(connect(1), "CONFIG SET prefer-zone c");
   std::vector<Duration> waits;
   for (int failure = 0; failure < 4; ++failure) {

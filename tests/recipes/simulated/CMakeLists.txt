@@ -9,6 +9,6 @@ add_custom_command(OUTPUT merging_scripts.cc DEPENDS merging_scripts.py ${PROJEC
                    COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/python
                            /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/merging_scripts.py merging_scripts.cc)
 add_library(recipe_runs STATIC faulty_cluster.cc breaker_run.cc merging_run.cc ${CMAKE_CURRENT_BINARY_DIR}/merging_scripts.cc)
-target_link_libraries(recipe_runs PUBLIC coterie_trial)
+target_link_libraries(recipe_runs PUBLIC coterie_trial node_cluster)
 coterie_test_helper(recipe_runs node)
 coterie_test(recipe_runs_test SOURCES recipe_runs_test.cc USES recipe_runs)

@@ -4,8 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "coterie/server/state/containers/reclaim.h"
-#include "coterie/tools/trial/cluster/served_node.h"
+#include "coterie/tools/trial/served_test_util.h"
 
 namespace coterie::trial {
 
@@ -13,27 +12,10 @@ namespace {
 
 constexpr Duration patience_when_healed = seconds(60);
 
-sim::SimOptions options_with_seed(uint64_t seed) {
-  sim::SimOptions options;
-  options.seed = seed;
-  return options;
-}
-
 }  // namespace
 
-FaultyCluster::FaultyCluster(uint64_t seed) : random_(seed), simulation_(options_with_seed(seed)) {
-  state::reclaim_all();  // what earlier runs have left to be freed would shift the schedule
-  node::NodeOptions options;
-  options.log.segment_bytes = 64u << 10;
-  options.replica.snapshot_log_bytes = 32u << 10;
-  options.replica.keep_log_bytes = 4u << 10;
-  for (uint64_t id = 1; id <= nodes; ++id) options.named[NodeId(id)] = "node" + std::to_string(id);
-  for (uint64_t id = 1; id <= nodes; ++id) {
-    options.node = NodeId(id);
-    simulation_.add_node(options.node, [options](world::World& world) {
-      return std::make_unique<ServedNode>(world, options);
-    });
-  }
+FaultyCluster::FaultyCluster(uint64_t seed)
+    : random_(seed), cluster_({.nodes = nodes, .seed = seed, .host = served_node}) {
   simulation_.run_for(seconds(3));
 }
 

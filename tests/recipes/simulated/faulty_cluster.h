@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "coterie/base/random.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/resp/value.h"
-#include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "tests/recipes/simulated/recipe_runs.h"
 
@@ -59,7 +59,8 @@ class FaultyCluster {
   bool is_open_to_faults() const;
 
   Random random_;
-  sim::Simulation simulation_;
+  NodeCluster cluster_;
+  sim::Simulation& simulation_ = cluster_.simulation;
   std::deque<SimClient> clients_;
   NodeId cut_off_, crashed_;
   Instant unchanged_until_;  // no fault begins or ends before then

@@ -7,8 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
-#include "coterie/server/state/all_commands.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::node::testing {
@@ -17,9 +16,9 @@ inline constexpr Duration two_passes = seconds(2 * state::state_parts + 20);
 
 struct Planted : NodeCluster {
   explicit Planted(uint64_t nodes) : NodeCluster(nodes) {
-    EXPECT_TRUE(run_until([&] { return whole(); }));
+    EXPECT_TRUE(becomes_whole());
     EXPECT_TRUE(set(1, "key", "right"));
-    EXPECT_TRUE(run_until([&] { return agree(); }));
+    EXPECT_TRUE(comes_to_agree());
   }
 
   state::StateData& data(uint64_t id) {
@@ -31,7 +30,7 @@ struct Planted : NodeCluster {
     state::Keyspace& keys = data(id).keyspace;
     keys.put(0, place, std::string_view("wrong"), keys.revision(0, place, 0), state::no_deadline);
   }
-  NodeStatus status(uint64_t id) { return at(id)->node()->status(); }
+  NodeStatus status(uint64_t id) { return control(id).status(); }
   bool reports(uint64_t id, const std::string& text) {
     const auto found = [&] {
       return replica(id) != nullptr && status(id).divergence.find(text) != std::string::npos;
@@ -45,15 +44,7 @@ struct Planted : NodeCluster {
     }
     return all;
   }
-  std::string stale_get(uint64_t id) {
-    Ticket ticket = 0;
-    const std::string_view key = "key";
-    simulation.poke(NodeId(id), [&] {
-      ticket = at(id)->node()->read(*state::find_command("get"), 0, {&key, 1}, true);
-    });
-    EXPECT_TRUE(run_until([&] { return at(id)->replies.contains(ticket); }));
-    return at(id)->replies[ticket];
-  }
+  std::string stale_get(uint64_t id) { return read(id, {"get", "key"}, true); }
 };
 
 inline bool a_wrong_value_is_reported() {

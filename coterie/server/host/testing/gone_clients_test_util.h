@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::node::testing {
 
@@ -18,28 +18,19 @@ class JobQueue {
     home = 1 + leader % 3;
   }
 
-  Ticket send(uint64_t node, const std::string& command,
-              const std::vector<std::string_view>& args) {
-    Ticket ticket = 0;
-    cluster.simulation.poke(NodeId(node), [&] {
-      ticket = cluster.at(node)->node()->write(*state::find_command(command), 0, args);
-    });
-    cluster.run_until([&] { return ticket != 0; });
-    return ticket;
-  }
   void add_workers(int count) {
-    for (int i = 0; i < count; ++i) workers.push_back(send(home, "brpop", {"jobs", "0"}));
+    for (int i = 0; i < count; ++i) workers.push_back(cluster.send(home, {"brpop", "jobs", "0"}));
   }
   // They close their connections, in the order that puts the first one's cancellation first.
   void workers_leave() {
     cluster.simulation.poke(NodeId(home), [this] {
       for (auto worker = workers.rbegin(); worker != workers.rend(); ++worker)
-        cluster.at(home)->node()->cancel(*worker);
+        cluster.control(home).cancel(worker->ticket);
     });
     pass(1);
   }
   void push(int count) {
-    for (int i = 0; i < count; ++i) cluster.ask(leader, "lpush", {"jobs", "job"});
+    for (int i = 0; i < count; ++i) cluster.ask(leader, {"lpush", "jobs", "job"});
     pushed += count;
   }
   void cut_off_home() { cluster.simulation.partition({NodeId(home)}); }
@@ -56,7 +47,7 @@ class JobQueue {
 
   std::string verdict() {
     pass(3'000);
-    int64_t found = std::stoll(cluster.ask(leader, "llen", {"jobs"}).value_or(":0").substr(1));
+    int64_t found = std::atoll(cluster.ask(leader, {"llen", "jobs"}).c_str() + 1);
     for (uint64_t node = 1; node <= 3; ++node) {
       if (cluster.at(node) == nullptr) continue;
       found += std::ranges::count_if(cluster.at(node)->replies, [](const auto& one) {
@@ -68,7 +59,7 @@ class JobQueue {
 
   NodeCluster cluster;
   uint64_t leader = 0, home = 0;
-  std::vector<Ticket> workers;
+  std::vector<NodeCluster::Answer> workers;
   int64_t pushed = 0;
 };
 
@@ -79,7 +70,7 @@ inline std::string workers_depart(uint64_t seed, Departure departure) {
   JobQueue queue(seed);
   queue.add_workers(20);
   queue.pass(100);
-  const Ticket survivor = queue.send(queue.leader, "brpop", {"jobs", "0"});
+  const auto survivor = queue.cluster.send(queue.leader, {"brpop", "jobs", "0"});
   queue.pass(100);
   if (departure == Departure::node_stops && !queue.cluster.stop(queue.home))
     return "it does not stop";
@@ -92,7 +83,7 @@ inline std::string workers_depart(uint64_t seed, Departure departure) {
     queue.cluster.simulation.heal();
   }
   queue.pass(500);
-  const bool served = queue.cluster.at(queue.leader)->replies.contains(survivor);
+  const bool served = survivor.has_come();
   queue.push(30);
   const std::string lost = queue.verdict();
   return lost.empty() && !served ? "a worker waits beside a job" : lost;
@@ -105,7 +96,7 @@ inline std::string workers_leave_behind_an_unsent_push(uint64_t seed) {
   queue.pass(100);
   queue.cut_off_home();
   queue.pass(2'000);
-  queue.send(queue.home, "lpush", {"jobs", "job"});
+  queue.cluster.send(queue.home, {"lpush", "jobs", "job"});
   ++queue.pushed;
   queue.pass(100);
   queue.workers_leave();
@@ -138,7 +129,7 @@ inline std::string worker_catches_up_by_snapshot(uint64_t seed) {
   queue.cluster.fill(queue.leader, 100);
   queue.reconnect_home();
   const std::string lost = queue.verdict();
-  const bool served = queue.cluster.at(queue.home)->replies.contains(queue.workers[0]);
+  const bool served = queue.workers[0].has_come();
   return lost.empty() && !served ? "a worker waits beside a job" : lost;
 }
 

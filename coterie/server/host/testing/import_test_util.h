@@ -2,30 +2,16 @@
 // same schedules.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/state/data/import_record.h"
 
 namespace coterie::node::testing {
-
-// The reply to COTERIE IMPORT; empty: there was none.
-inline std::string ask_import(NodeCluster& cluster, uint64_t through,
-                              const std::vector<std::string>& words) {
-  const std::vector<std::string_view> args(words.begin(), words.end());
-  std::optional<Ticket> ticket;
-  const bool poked = cluster.simulation.poke(NodeId(through), [&] {
-    const auto& command = *state::command_by_number(state::import_number);
-    ticket = cluster.at(through)->node()->write(command, 0, args);
-  });
-  const auto answered = [&] { return ticket && cluster.at(through)->replies.contains(*ticket); };
-  return poked && cluster.run_until(answered) ? cluster.at(through)->replies[*ticket] : "";
-}
 
 // Step n appends n to a key whose deadline has long passed, and writes enough for snapshots.
 inline std::vector<std::string> import_step(const std::string& owner, int step, int n) {
@@ -43,14 +29,15 @@ inline ::testing::AssertionResult import_is_exact(uint64_t seed) {
   constexpr int count = 40;
   NodeCluster cluster(3, seed);
   Random random(seed);
-  const auto send = [&](const std::vector<std::string>& words) {
-    return ask_import(cluster, 1 + random.below(3), words);
+  const auto send = [&](std::vector<std::string> words) {
+    words.insert(words.begin(), numbered(state::import_number));
+    return cluster.ask(1 + random.below(3), words);
   };
   std::string last_reply;
   const auto succeeds = [&](const std::vector<std::string>& words) {
     for (int attempt = 0; attempt < 5; ++attempt) {
       last_reply = send(words);
-      if (!last_reply.empty() && last_reply[0] != '-') return true;
+      if (last_reply != cluster.no_answer && last_reply[0] != '-') return true;
     }
     return false;
   };
@@ -71,23 +58,21 @@ inline ::testing::AssertionResult import_is_exact(uint64_t seed) {
     if (!succeeds(import_step(owner, ++step, n)))
       return ::testing::AssertionFailure() << "the step for " << n << " gets " << last_reply;
     expected += std::to_string(n) + ",";
-    if (n % 4 == 0) cluster.ask(1, "append", {"log", "client,"});
+    if (n % 4 == 0) cluster.ask(1, {"append", "log", "client,"});
     if (random.below(5) == 0) {
       const NodeId victim(random.below(2) == 0 ? cluster.leader() : 1 + random.below(3));
-      cluster.simulation.crash(victim, {.kind = sim::CrashKind::process});
-      cluster.simulation.start(victim);
-      if (!cluster.run_until([&] { return cluster.whole(); }))
+      cluster.restart(victim.value, {.kind = sim::CrashKind::process});
+      if (!cluster.becomes_whole())
         return ::testing::AssertionFailure() << "the nodes differ after a restart";
     }
     if (random.below(3) == 0) send(import_step(owner, step, n));
   }
   succeeds({"STEP", owner, std::to_string(++step), "end", "0", "2", "PERSIST", "log"});
   succeeds({"END", owner});
-  const std::string found = cluster.ask(1, "get", {"log"}).value_or("");
+  const std::string found = cluster.ask(1, {"get", "log"});
   if (found != "$" + std::to_string(expected.size()) + "\r\n" + expected + "\r\n")
     return ::testing::AssertionFailure() << "the key holds " << found;
-  if (!cluster.run_until([&] { return cluster.whole(); }))
-    return ::testing::AssertionFailure() << "the nodes differ";
+  if (!cluster.becomes_whole()) return ::testing::AssertionFailure() << "the nodes differ";
   return ::testing::AssertionSuccess();
 }
 

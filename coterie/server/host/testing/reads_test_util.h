@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/node/requests/reads.h"
 
 namespace coterie::node::testing {
@@ -21,8 +21,8 @@ class LeaseRun {
  public:
   explicit LeaseRun(uint64_t seed) : cluster(3, seed), random(seed) {
     cluster.options.replica.may_have_promised_leases = true;
-    cluster.run_until([&] { return cluster.whole(); });
-    cluster.ask(1, "set", {"counter", "0"});
+    cluster.becomes_whole();
+    cluster.ask(1, {"set", "counter", "0"});
   }
 
   void run_for(Duration length) {
@@ -37,8 +37,7 @@ class LeaseRun {
   // The node's packets are lost, but the others see its connections close, so they elect at once.
   void cut(uint64_t id, std::initializer_list<uint64_t> others) {
     for (const uint64_t other : others) {
-      cluster.simulation.block(NodeId(id), NodeId(other));
-      cluster.simulation.block(NodeId(other), NodeId(id));
+      cluster.cut(id, other);
       cluster.simulation.poke(NodeId(other), [this, id, other] {
         cluster.at(other)->on_link(NodeId(id), world::LinkChange::incoming_down);
       });
@@ -52,8 +51,7 @@ class LeaseRun {
 
   void restart(uint64_t id) {
     give_up_at(id);
-    cluster.simulation.crash(NodeId(id));
-    cluster.simulation.start(NodeId(id));
+    cluster.restart(id);
   }
 
   NodeCluster cluster;
@@ -69,13 +67,11 @@ class LeaseRun {
   };
 
   void ask(uint64_t id, bool writes) {
-    Group& node = *cluster.at(id)->node();
-    node.set_parameters({.read_leases = NodeParameters::ReadLeases::all});
+    cluster.control(id).set_parameters({.read_leases = NodeParameters::ReadLeases::all});
     if (asked_.contains({id, writes})) return;
-    const std::vector<std::string_view> key{"counter"};
-    asked_[{id, writes}] = {writes ? node.write(*state::find_command("incr"), 0, key)
-                                   : node.read(*state::find_command("get"), 0, key, false),
-                            shown};
+    TestNode& node = *cluster.at(id);
+    asked_[{id, writes}] = {
+        writes ? node.write({"incr", "counter"}) : node.read({"get", "counter"}), shown};
   }
 
   void collect() {
@@ -113,7 +109,7 @@ inline std::string leases_under_faults(uint64_t seed, int64_t slower_percent) {
     run.write_share = 0;
     run.run_for(milliseconds(10));
     run.cluster.simulation.heal();
-    run.cluster.run_until([&] { return run.cluster.agree(); });
+    run.cluster.comes_to_agree();
     run.cut(leader, {third});
     run.run_for(milliseconds(run.random.between(300, 400)));
     run.cut(leader, {second});
@@ -144,13 +140,13 @@ inline std::string leases_with_a_returning_holder(uint64_t seed) {
   run.cluster.options.replica.raft.append_bytes_max = 64;
   run.cluster.options.replica.raft.in_flight_messages_max = 1;
   for (uint64_t id = 1; id <= 3; ++id) run.restart(id);
-  run.cluster.run_until([&] { return run.cluster.whole(); });
+  run.cluster.becomes_whole();
   run.run_for(milliseconds(300));
   const NodeId leader(run.cluster.leader()), holder(1 + leader.value % 3);
   simulation.run_for(milliseconds(1'500));  // without reads the leases end
   simulation.stall_disk(holder);
-  for (int i = 0; i < 10; ++i) run.cluster.ask(leader.value, "incr", {"counter"});
-  run.cluster.ask(leader.value, "get", {"counter"});
+  for (int i = 0; i < 10; ++i) run.cluster.ask(leader.value, {"incr", "counter"});
+  run.cluster.ask(leader.value, {"get", "counter"});
   run.write_share = 0;
   for (int i = 0; i < 10; ++i) {
     run.run_for(milliseconds(10));
@@ -160,41 +156,24 @@ inline std::string leases_with_a_returning_holder(uint64_t seed) {
 }
 
 // Commands that a connection gives to its node in one turn, while a write is among them.
-class MixedPipeline {
- public:
-  MixedPipeline(NodeCluster& cluster, uint64_t id,
-                const std::vector<std::vector<std::string_view>>& commands)
-      : cluster_(cluster), node_(*cluster.at(id)) {
-    cluster.simulation.poke(NodeId(id), [&] {
-      for (const auto& words : commands)
-        tickets.push_back(
-            node_.node()->write(*state::find_command(words[0]), 0, std::span(words).subspan(1)));
-    });
-    cluster.run_until([&] { return !tickets.empty(); });
-  }
-
-  std::vector<std::string> replies() {
-    std::vector<std::string> all;
-    for (const Ticket ticket : tickets) {
-      cluster_.run_until([&] { return node_.replies.contains(ticket); });
-      all.push_back(node_.replies[ticket]);
-    }
-    return all;
-  }
-
-  std::vector<Ticket> tickets;
-
- private:
-  NodeCluster& cluster_;
-  TestNode& node_;
-};
+inline std::vector<NodeCluster::Answer> send_pipeline(NodeCluster& cluster, uint64_t id,
+                                                      const std::vector<CommandWords>& commands) {
+  std::vector<NodeCluster::Answer> answers;
+  cluster.send(id, [&](Node&) {
+    for (const CommandWords& command : commands)
+      answers.push_back({&cluster, id, cluster.at(id)->write(command)});
+    return answers.back().ticket;
+  });
+  return answers;
+}
 
 // The reply to the GET of INCR, GET, INCR at a follower, which gets both writes from the log or from a snapshot.
 inline std::string read_between_writes(bool by_snapshot) {
   NodeCluster cluster(3);
   cluster.simulation.run_for(seconds(3));
   const uint64_t leader = cluster.leader(), follower = 1 + leader % 3;
-  MixedPipeline pipeline(cluster, follower, {{"incr", "n"}, {"get", "n"}, {"incr", "n"}});
+  const auto pipeline =
+      send_pipeline(cluster, follower, {{"incr", "n"}, {"get", "n"}, {"incr", "n"}});
   if (by_snapshot) {
     cluster.simulation.block(NodeId(leader), NodeId(follower));
     cluster.simulation.run_for(seconds(1));
@@ -202,7 +181,7 @@ inline std::string read_between_writes(bool by_snapshot) {
     cluster.fill(leader, 100);
     cluster.simulation.heal();
   }
-  return pipeline.replies()[1];
+  return cluster.await(pipeline[1]);
 }
 
 // The lengths that successive reads at a follower see of a growing string. The first rounds are
@@ -213,24 +192,20 @@ inline std::vector<int> reads_with_late_rounds() {
   const uint64_t leader = cluster.leader(), follower = 1 + leader % 3;
   sim::Link& link = cluster.simulation.link(NodeId(follower), NodeId(leader));
   sim::LinkOptions options = link.options();
-  TestNode& reader = *cluster.at(follower);
-  const std::string_view key = "text";
-  std::vector<Ticket> tickets;
+  std::vector<NodeCluster::Answer> reads;
   for (int i = 0; i < 60; ++i) {
     const Duration delay = Reads::usual_round_patience + milliseconds(i == 0 ? 100 : -100);
     options.delay = sim::Delay::constant(delay);
     link.set_options(options);
     cluster.simulation.poke(NodeId(follower), [&] {
-      tickets.push_back(reader.node()->read(*state::find_command("strlen"), 0, {&key, 1}, false));
+      reads.push_back({&cluster, follower, cluster.at(follower)->read({"strlen", "text"})});
     });
     cluster.simulation.run_for(milliseconds(20));
-    cluster.ask(leader, "append", {key, "x"});
+    cluster.ask(leader, {"append", "text", "x"});
   }
   std::vector<int> lengths;
-  for (const Ticket ticket : tickets) {
-    cluster.run_until([&] { return reader.replies.contains(ticket); });
-    lengths.push_back(std::stoi(reader.replies[ticket].substr(1)));
-  }
+  for (const std::string& reply : cluster.await_all(reads))
+    lengths.push_back(std::stoi(reply.substr(1)));
   return lengths;
 }
 

@@ -7,7 +7,10 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
+#include "coterie/server/host/testing/still_world.h"
+#include "coterie/server/node/group/force_new_cluster.h"
+#include "coterie/server/shard/groups/group_files.h"
 
 namespace coterie::node::testing {
 
@@ -29,6 +32,30 @@ inline void put_files(sim::SimDisk& disk, const Directory& files) {
   disk.run_completions();
 }
 
+// What `coterie recover --accept-loss` does to the files of one group. Recoveries that differ in
+// `draws` get different identities.
+inline Directory recovered(const Directory& files, WallTime now, uint64_t draws = 0,
+                           GroupId group = state::control_group, Index skipped = {}) {
+  sim::SimDisk disk(1);
+  put_files(disk, files);
+  StillWorld world(disk);
+  world.pass(milliseconds(now.ms));
+  for (; draws > 0; --draws) world.entropy();
+  shard::GroupFiles of_group(world, group);
+  ForceNewCluster survivor(world);
+  if (group != state::control_group) survivor.choose(group, of_group);
+  EXPECT_TRUE(survivor.look());
+  EXPECT_TRUE(!skipped || survivor.skip(skipped));
+  bool done = false;
+  survivor.force([&](const Result<void>& result) { done = result.has_value(); });
+  for (int i = 0; i < 50 && !done; ++i) {
+    survivor.end_turn();
+    disk.run_completions();
+  }
+  EXPECT_TRUE(done);
+  return files_of(disk);
+}
+
 // As docs/operate/backup.md says: stop, copy, start.
 inline Directory back_up(NodeCluster& cluster, uint64_t id) {
   EXPECT_TRUE(cluster.stop(id));
@@ -47,13 +74,14 @@ inline void restore(NodeCluster& cluster, uint64_t id, const Directory& backup) 
 // Nodes 1 and 2 acknowledge 50 increments while node 3 is down, and both die. Then node 2 starts
 // from its backup, beside node 3. `witness`: node 3 has seen node 2 after the backup was made.
 inline void lose_writes_on_one_node(NodeCluster& cluster, bool witness) {
-  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  EXPECT_TRUE(cluster.becomes_whole());
   EXPECT_TRUE(cluster.set(1, "counter", "0"));
   cluster.simulation.run_for(seconds(2));
   EXPECT_TRUE(witness || cluster.stop(3));
   const Directory backup = back_up(cluster, 2);
   EXPECT_TRUE(!witness || cluster.stop(3));
-  for (int i = 0; i < 50; ++i) EXPECT_TRUE(cluster.ask(1, "incr", {"counter"}));
+  for (int i = 0; i < 50; ++i)
+    EXPECT_NE(cluster.ask(1, {"incr", "counter"}), NodeCluster::no_answer);
   cluster.simulation.crash(NodeId(1), {.kind = sim::CrashKind::process});
   restore(cluster, 2, backup);
   cluster.simulation.start(NodeId(3));
@@ -67,11 +95,11 @@ inline ::testing::AssertionResult writes_survive_a_restored_backup(uint64_t seed
   // The server starts again by itself.
   if (!cluster.simulation.running(NodeId(2))) cluster.simulation.start(NodeId(2));
   cluster.simulation.start(NodeId(1));
-  if (!cluster.run_until([&] { return cluster.whole(); }))
+  if (!cluster.becomes_whole())
     return ::testing::AssertionFailure() << "the cluster does not become whole";
-  const auto counter = cluster.ask(2, "get", {"counter"});
+  const std::string counter = cluster.ask(2, {"get", "counter"});
   if (counter == "$2\r\n50\r\n") return ::testing::AssertionSuccess();
-  return ::testing::AssertionFailure() << "the counter is " << counter.value_or("not answered");
+  return ::testing::AssertionFailure() << "the counter is " << counter;
 }
 
 // Without a witness nodes 2 and 3 cannot know, elect a leader and take writes. When node 1 returns,

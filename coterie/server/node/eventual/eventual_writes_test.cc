@@ -17,21 +17,19 @@ using ::testing::StartsWith;
 class EventualOnNodes : public ::testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    ASSERT_TRUE(cluster.becomes_whole());
     ASSERT_TRUE(cluster.set(3, "text", ""));
   }
 
   // EVENTUAL APPEND through node 3; its reply.
   std::string append(std::string_view text, state::Caller caller = {},
                      std::string_view user = "default") {
-    Ticket ticket = 0;
     const std::string_view args[] = {"text", text};
-    cluster.simulation.poke(NodeId(3), [&] {
-      ticket = cluster.at(3)->node()->write_eventually(*state::find_command("append"), 0, args,
-                                                       caller, user);
+    const auto answer = cluster.send(3, [&](Node& node) {
+      return node.control().write_eventually(*state::find_command("append"), 0, args, caller, user);
     });
-    const auto answered = [&] { return cluster.at(3)->replies.contains(ticket); };
-    return cluster.run_until(answered, milliseconds(500)) ? cluster.at(3)->replies[ticket] : "none";
+    return cluster.run_until([&] { return answer.has_come(); }, milliseconds(500)) ? answer()
+                                                                                   : "none";
   }
   void store_all(std::string_view letters) {
     for (size_t i = 0; i < letters.size(); ++i)
@@ -39,8 +37,7 @@ class EventualOnNodes : public ::testing::Test {
   }
   void cut_off() { cluster.simulation.partition({NodeId(3)}); }
   void restart() {
-    cluster.simulation.crash(NodeId(3), {.survival = sim::Survival::none});
-    cluster.simulation.start(NodeId(3));
+    cluster.restart(3, {.survival = sim::Survival::none});
     outlast_its_doubt();
   }
   // After a start it first asks whether it is still a member.
@@ -58,14 +55,9 @@ class EventualOnNodes : public ::testing::Test {
       if (!cluster.simulation.running(NodeId(3))) cluster.simulation.start(NodeId(3));
       return cluster.whole() && backlog_file().empty();
     }));
-    const std::string reply = cluster.ask(1, "get", {"text"}).value_or("\n\r\n");
+    const std::string reply = cluster.ask({"get", "text"});
     const size_t start = reply.find('\n') + 1;
     return reply.substr(start, reply.size() - start - 2);
-  }
-  bool logged(std::string_view text) {
-    return std::ranges::any_of(cluster.simulation.log_lines(), [&](const sim::LogLine& line) {
-      return line.text.find(text) != std::string::npos;
-    });
   }
 
   NodeCluster cluster{3};
@@ -78,7 +70,7 @@ TEST_F(EventualOnNodes, ManyRestartsWhileCutOffKeepTheOrderAndLeaveFewMarks) {
     store_all(letters.substr(i, 1));
     restart();
   }
-  EXPECT_EQ(cluster.at(3)->node()->status().eventual.commands, letters.size());
+  EXPECT_EQ(cluster.control(3).status().eventual.commands, letters.size());
   EXPECT_EQ(final_text(), letters);
   EXPECT_EQ(cluster.replica(1)->state().data().eventual->marks.size(),
             state::EventualMarks::marks_of_a_node_max);
@@ -89,7 +81,7 @@ TEST_F(EventualOnNodes, ThePeersHearOfABacklog) {
   cluster.simulation.block(NodeId(2), NodeId(3));
   store_all("ab");
   EXPECT_TRUE(cluster.run_until(
-      [&] { return cluster.at(1)->node()->status().members.at(2).eventual_commands == 2; }));
+      [&] { return cluster.control(1).status().members.at(2).eventual_commands == 2; }));
 }
 
 // The copy holds writes that have been applied since, and knows nothing of later ones.
@@ -106,7 +98,7 @@ TEST_F(EventualOnNodes, AnOldCopyOfTheDirectoryRepeatsNothingAndLosesNoNewWrite)
   outlast_its_doubt();
   store_all("ef");
   EXPECT_EQ(final_text(), "abcdef");
-  EXPECT_TRUE(logged("this replica is given up"));
+  EXPECT_GT(cluster.lines_with("this replica is given up"), 0);
 }
 
 // As after a restore: the cluster has no mark, and the first writes have left the backlog.
@@ -116,7 +108,7 @@ TEST_F(EventualOnNodes, TheFilesCanBeGivenToANodeOfANewCluster) {
   const Directory files{{backlog_file(), cluster.disk(3).content(backlog_file())}};
   for (uint64_t id = 1; id <= 3; ++id) cluster.simulation.wipe(NodeId(id));
   put_files(cluster.disk(3), files);
-  for (uint64_t id = 1; id <= 3; ++id) cluster.simulation.start(NodeId(id));
+  cluster.start_all();
   EXPECT_THAT(append("x"), StartsWith("-LOADING not stored"));
   EXPECT_EQ(final_text(), "ab");
 }
@@ -132,7 +124,7 @@ TEST_F(EventualOnNodes, DamageStopsTheStartUntilTheLossOfItsBatchIsAccepted) {
               HasSubstr("--eventual-accept-loss"));
   cluster.options.accepts_damaged_backlog = true;
   EXPECT_EQ(final_text(), "ac");
-  EXPECT_TRUE(logged("are damaged: the writes of EVENTUAL"));
+  EXPECT_GT(cluster.lines_with("are damaged: the writes of EVENTUAL"), 0);
 }
 
 TEST_F(EventualOnNodes, ADamagedHeaderStopsTheStart) {
@@ -140,15 +132,13 @@ TEST_F(EventualOnNodes, ADamagedHeaderStopsTheStart) {
   store_all("a");
   cluster.disk(3).flip_bit(backlog_file(), 20, 0);
   restart();
-  ASSERT_TRUE(cluster.run_until([&] { return !cluster.simulation.running(NodeId(3)); }));
-  EXPECT_THAT(*cluster.simulation.stop_reason(NodeId(3)),
-              HasSubstr(backlog_file() + ": its header is damaged"));
+  EXPECT_THAT(cluster.await_stop(3), HasSubstr(backlog_file() + ": its header is damaged"));
 }
 
 TEST_F(EventualOnNodes, AFullDiskRefusesOnlyWhatItCannotHold) {
   cut_off();
   store_all("a");
-  cluster.disk(3).set_capacity(cluster.disk(3).used_bytes());
+  cluster.fill_disk(3);
   EXPECT_THAT(append("x"), StartsWith("-DISKFULL not stored"));
   cluster.disk(3).set_capacity(1u << 30);
   cluster.simulation.run_for(seconds(1));
@@ -160,7 +150,7 @@ TEST_F(EventualOnNodes, AFullDiskRefusesOnlyWhatItCannotHold) {
 TEST_F(EventualOnNodes, AnIdThatBelongsToAnotherUserNowIsRefused) {
   ASSERT_THAT(append("x", {}, "somebody"), StartsWith("$"));
   EXPECT_EQ(final_text(), "");
-  EXPECT_EQ(cluster.at(3)->node()->status().eventual.failed, 1u);
+  EXPECT_EQ(cluster.control(3).status().eventual.failed, 1u);
 }
 
 TEST(EventualMarks, StayBoundedWhileNodesComeAndGo) {

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -40,12 +40,12 @@ TEST(DiskFullLog, SaysOneThingWhileTheyTakeTurns) {
 
 TEST(DiskFullLog, ANodeOnANearlyFullDiskSaysItOnce) {
   NodeCluster cluster(1);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  ASSERT_TRUE(cluster.becomes_whole());
   for (int turn = 0; turn < 5; ++turn) {
-    cluster.disk(1).set_capacity(cluster.disk(1).used_bytes());
-    std::optional<std::string> reply = "+OK\r\n";
-    while (reply == "+OK\r\n") reply = cluster.ask(1, "set", {"key", std::string(2'000, 'x')});
-    ASSERT_THAT(reply.value_or("no answer"), ::testing::StartsWith("-DISKFULL"));
+    cluster.fill_disk(1);
+    std::string reply = "+OK\r\n";
+    while (reply == "+OK\r\n") reply = cluster.ask(1, {"set", "key", std::string(2'000, 'x')});
+    ASSERT_THAT(reply, ::testing::StartsWith("-DISKFULL"));
     cluster.disk(1).set_capacity(sim::DiskOptions().capacity_bytes);
     cluster.simulation.run_for(seconds(2));
     ASSERT_TRUE(cluster.set(1, "key", "value")) << turn;

@@ -39,47 +39,44 @@ TEST(SlowDisks, StartACluster) {
     DisksRun run(nodes, 1);
     for (uint64_t id = 1; id <= nodes; ++id) run.set_sync_time(id, seconds(2));
     // A start makes several files and entries, which takes longer than one request waits.
-    const Instant began = run.cluster.simulation.now();
+    const Instant began = run.simulation.now();
     ASSERT_TRUE(run.writes_again()) << nodes;
-    run.crash_all();
+    run.kill_and_start_all();
     ASSERT_TRUE(run.writes_again()) << nodes;
-    EXPECT_LT(run.cluster.simulation.now() - began, seconds(150));
-    EXPECT_EQ(run.ask(1, "incr", {"again"}), ":2\r\n");
+    EXPECT_LT(run.simulation.now() - began, seconds(150));
+    EXPECT_EQ(run.ask(1, {"incr", "again"}), ":2\r\n");
   }
 }
 
 TEST(SlowDisks, ARequestOutlastsAFailover) {
   DisksRun run(3, 1);
   ASSERT_TRUE(run.start());
-  const uint64_t leader = run.cluster.leader();
+  const uint64_t leader = run.leader();
   for (uint64_t id = 1; id <= 3; ++id) run.set_sync_time(id, seconds(2));
-  run.cluster.simulation.crash(NodeId(leader), {.kind = sim::CrashKind::process});
-  EXPECT_EQ(run.ask(1 + leader % 3, "incr", {"first"}), ":2\r\n");
+  run.simulation.crash(NodeId(leader), {.kind = sim::CrashKind::process});
+  EXPECT_EQ(run.ask(1 + leader % 3, {"incr", "first"}), ":2\r\n");
 }
 
 TEST(SlowDisks, HandLeadershipOverInOneTerm) {
   DisksRun run(3, 1);
   ASSERT_TRUE(run.start());
   for (uint64_t id = 1; id <= 3; ++id) run.set_sync_time(id, seconds(1));
-  ASSERT_TRUE(run.cluster.set(1, "key", "value"));
-  const uint64_t leader = run.cluster.leader(), next = 1 + leader % 3, term = run.term(leader);
-  run.cluster.simulation.poke(
-      NodeId(leader), [&] { run.cluster.at(leader)->node()->transfer_leadership(NodeId(next)); });
-  for (int i = 0; i < 5; ++i) ASSERT_TRUE(run.cluster.set(leader, "key", "value"));
-  EXPECT_EQ(run.cluster.leader(), next);
+  ASSERT_TRUE(run.set(1, "key", "value"));
+  const uint64_t leader = run.leader(), next = 1 + leader % 3, term = run.term(leader);
+  run.hand_over(leader, next);
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(run.set(leader, "key", "value"));
+  EXPECT_EQ(run.leader(), next);
   EXPECT_EQ(run.term(next), term + 1);
 }
 
 TEST(SlowDisks, ALeaderWhoseDiskAloneHangsGivesWay) {
   DisksRun run(3, 1);
   ASSERT_TRUE(run.start());
-  const uint64_t leader = run.cluster.leader();
-  run.cluster.disk(leader).stall();
-  ASSERT_TRUE(run.cluster.set(leader, "key", "value"));
-  const auto is_replaced = [&] {
-    return run.cluster.leader() != 0 && run.cluster.leader() != leader;
-  };
-  EXPECT_TRUE(run.cluster.run_until(is_replaced, milliseconds(1'400)));
+  const uint64_t leader = run.leader();
+  run.disk(leader).stall();
+  ASSERT_TRUE(run.set(leader, "key", "value"));
+  const auto is_replaced = [&] { return run.leader() != 0 && run.leader() != leader; };
+  EXPECT_TRUE(run.run_until(is_replaced, milliseconds(1'400)));
 }
 
 TEST(FullDisks, AnOlderSnapshotMakesRoomForRecovery) {
@@ -107,67 +104,65 @@ TEST(FullDisks, DeletingAPartOfTheKeysIsEnough) {
   run.set_capacities(1'000'000);
   ASSERT_TRUE(run.start());
   ASSERT_THAT(run.write(2'000, 2'000), StartsWith("-DISKFULL"));
-  for (int i = 0; i < 50; ++i) ASSERT_EQ(run.ask(2, "del", {std::to_string(i)}), ":1\r\n");
+  for (int i = 0; i < 50; ++i) ASSERT_EQ(run.ask(2, {"del", std::to_string(i)}), ":1\r\n");
   EXPECT_TRUE(run.writes_again());
-  EXPECT_EQ(run.ask(3, "exists", {"50"}), ":1\r\n");
+  EXPECT_EQ(run.ask(3, {"exists", "50"}), ":1\r\n");
 }
 
 TEST(FullDisks, KeepTheirLeaderAndTheRoomForDeletions) {
   DisksRun run(3, 1);
   ASSERT_TRUE(run.start());
-  for (uint64_t id = 1; id <= 3; ++id)
-    run.cluster.disk(id).set_capacity(run.cluster.disk(id).used_bytes());
-  run.cluster.simulation.run_for(seconds(1));
+  for (uint64_t id = 1; id <= 3; ++id) run.fill_disk(id);
+  run.simulation.run_for(seconds(1));
   const uint64_t term = run.term(1);
-  EXPECT_THAT(run.ask(1, "set", {"key", "value"}), StartsWith("-DISKFULL"));
-  EXPECT_THAT(run.ask(2, "time"), StartsWith("*2"));
-  EXPECT_EQ(run.ask(3, "eval_ro", {"return redis.call('GET', 'first')", "0"}), "$1\r\n1\r\n");
-  while (run.ask(1, "publish", {"channel", "message"}) == ":0\r\n") {
+  EXPECT_THAT(run.ask(1, {"set", "key", "value"}), StartsWith("-DISKFULL"));
+  EXPECT_THAT(run.ask(2, {"time"}), StartsWith("*2"));
+  EXPECT_EQ(run.ask(3, {"eval_ro", "return redis.call('GET', 'first')", "0"}), "$1\r\n1\r\n");
+  while (run.ask(1, {"publish", "channel", "message"}) == ":0\r\n") {
   }
-  const Index last = run.cluster.replica(1)->raft().last_index();
-  run.cluster.simulation.run_for(seconds(120));
-  EXPECT_LE(run.cluster.replica(1)->raft().last_index().value, last.value + 6)
+  const Index last = run.replica(1)->raft().last_index();
+  run.simulation.run_for(seconds(120));
+  EXPECT_LE(run.replica(1)->raft().last_index().value, last.value + 6)
       << "keepalives use up the room";
   EXPECT_EQ(run.term(1), term);
-  EXPECT_EQ(run.ask(2, "del", {"first"}), ":1\r\n");
+  EXPECT_EQ(run.ask(2, {"del", "first"}), ":1\r\n");
 }
 
 TEST(FullDisks, ALeaderHandsOverToANodeWithRoom) {
   DisksRun run(3, 1);
   ASSERT_TRUE(run.start());
-  const uint64_t leader = run.cluster.leader(), term = run.term(leader);
-  run.cluster.disk(leader).set_capacity(run.cluster.disk(leader).used_bytes());
-  run.cluster.simulation.run_for(seconds(10));
-  EXPECT_NE(run.cluster.leader(), leader);
+  const uint64_t leader = run.leader(), term = run.term(leader);
+  run.fill_disk(leader);
+  run.simulation.run_for(seconds(10));
+  EXPECT_NE(run.leader(), leader);
   EXPECT_EQ(run.term(leader), term + 1);
-  EXPECT_TRUE(run.cluster.set(leader, "key", "value"));
+  EXPECT_TRUE(run.set(leader, "key", "value"));
 }
 
 TEST(FullDisks, ARequestThatCannotFitIsRefusedAndBlocksNothing) {
   DisksRun run(1, 1);
   run.set_capacities(500'000);
   ASSERT_TRUE(run.start());
-  EXPECT_THAT(run.ask(1, "set", {"key", std::string(400'000, 'x')}), StartsWith("-DISKFULL"));
-  EXPECT_TRUE(run.cluster.set(1, "key", "value"));
+  EXPECT_THAT(run.ask(1, {"set", "key", std::string(400'000, 'x')}), StartsWith("-DISKFULL"));
+  EXPECT_TRUE(run.set(1, "key", "value"));
 }
 
 TEST(FullDisks, ANodeThatCannotRecoverSaysWhy) {
   DisksRun run(1, 1);
   ASSERT_TRUE(run.start());
-  run.set_capacities(run.cluster.disk(1).used_bytes());
-  run.crash_all();
-  EXPECT_THAT(run.ask(1, "set", {"key", "value"}), StartsWith("-DISKFULL not executed"));
-  const NodeStatus status = run.cluster.at(1)->node()->status();
+  run.set_capacities(run.disk(1).used_bytes());
+  run.kill_and_start_all();
+  EXPECT_THAT(run.ask(1, {"set", "key", "value"}), StartsWith("-DISKFULL not executed"));
+  const NodeStatus status = run.control(1).status();
   EXPECT_TRUE(status.disk_full);
   EXPECT_THAT(status.not_ready_reason, HasSubstr("the disk is full"));
   run.set_capacities(1 << 20);
   EXPECT_TRUE(run.writes_again());
 }
 
-DiskUse disk_use_of_words(const std::vector<std::string_view>& words) {
-  const state::CommandDefinition* command = state::command_table().find(words);
+DiskUse disk_use_of_words(const CommandWords& command) {
   PayloadBuilder out;
-  state::encode_command(out, command->number, 0, std::span(words).subspan(command->name_words));
+  state::encode_command(out, command.definition().number, 0, command.args());
   return disk_use_of(state::CommandView::trusted(out.view()));
 }
 

@@ -3,13 +3,11 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/host/testing/divergence_test_util.h"
-#include "coterie/server/state/all_commands.h"
 
 namespace coterie::node::testing {
 namespace {
 
 using ::testing::HasSubstr;
-using ::testing::Optional;
 using ::testing::StartsWith;
 
 TEST(Divergence, EqualReplicasAgreeThroughSnapshotsAndRestarts) {
@@ -17,7 +15,7 @@ TEST(Divergence, EqualReplicasAgreeThroughSnapshotsAndRestarts) {
   for (uint64_t round = 0; round < 6; ++round) {
     const NodeId down(1 + round % 3);
     cluster.simulation.crash(down);
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+    ASSERT_TRUE(cluster.elects());
     cluster.fill(cluster.leader(), 40);
     cluster.simulation.start(down);
     cluster.simulation.run_for(seconds(45));
@@ -41,19 +39,17 @@ TEST(Divergence, TheNodeInTheMinorityStopsServingUntilItIsReplaced) {
   EXPECT_THAT(cluster.errors(), HasSubstr(fmt::format("the data of node {} differ at index", bad)));
   EXPECT_THAT(cluster.status(bad).not_ready_reason, HasSubstr("differ from the majority's"));
   EXPECT_THAT(cluster.stale_get(bad), StartsWith("-CLUSTERDOWN not executed"));
-  EXPECT_THAT(cluster.ask(bad, "incr", {"n"}), Optional(StartsWith("-CLUSTERDOWN not executed")));
+  EXPECT_THAT(cluster.ask(bad, {"incr", "n"}), StartsWith("-CLUSTERDOWN not executed"));
   ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0 && cluster.leader() != bad; }));
-  EXPECT_EQ(cluster.ask(good, "incr", {"n"}), ":1\r\n");
+  EXPECT_EQ(cluster.ask(good, {"incr", "n"}), ":1\r\n");
 
   // The others remind it after a restart, before it is ready.
-  cluster.simulation.crash(NodeId(bad));
-  cluster.simulation.start(NodeId(bad));
+  cluster.restart(bad);
   EXPECT_FALSE(
       cluster.run_until([&] { return cluster.replica(bad) && cluster.status(bad).ready; }));
   EXPECT_THAT(cluster.status(bad).divergence, HasSubstr(finding));
 
-  cluster.simulation.wipe(NodeId(bad));
-  cluster.simulation.start(NodeId(bad));
+  cluster.restart_empty(bad);
   ASSERT_TRUE(cluster.run_until([&] { return cluster.whole() && cluster.status(bad).ready; }));
   EXPECT_EQ(cluster.stale_get(bad), "$5\r\nright\r\n");
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(cluster.status(id).divergence, "");
@@ -61,16 +57,11 @@ TEST(Divergence, TheNodeInTheMinorityStopsServingUntilItIsReplaced) {
 
 TEST(Divergence, AClientThatWasWaitingGetsNoWrongReply) {
   Planted cluster(3);
-  Ticket ticket = 0;
-  const std::vector<std::string_view> args{"queue", "0"};
-  cluster.simulation.poke(NodeId(2), [&] {
-    ticket = cluster.at(2)->node()->write(*state::find_command("blpop"), 0, args);
-  });
+  const auto waiter = cluster.send(2, {"blpop", "queue", "0"});
   cluster.spoil(2);
   ASSERT_TRUE(cluster.reports(2, "node 2 diverged"));
-  EXPECT_EQ(cluster.ask(1, "rpush", {"queue", "job"}), ":1\r\n");
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.at(2)->replies.contains(ticket); }));
-  EXPECT_THAT(cluster.at(2)->replies[ticket], StartsWith("-UNKNOWN"));
+  EXPECT_EQ(cluster.ask(1, {"rpush", "queue", "job"}), ":1\r\n");
+  EXPECT_THAT(cluster.await(waiter), StartsWith("-UNKNOWN"));
 }
 
 TEST(Divergence, ADifferenceOutsideOfTheKeysIsFoundToo) {
@@ -98,8 +89,7 @@ TEST(Divergence, WithoutAMajorityNeitherSideServesUntilOneDecides) {
 TEST(Divergence, ANodeThatAcceptsADifferenceGoesOn) {
   Planted cluster(2);
   cluster.options.accepts_differences = true;
-  cluster.simulation.crash(NodeId(1));
-  cluster.simulation.start(NodeId(1));
+  cluster.restart(1);
   ASSERT_TRUE(cluster.run_until([&] { return cluster.whole() && cluster.agree(); }));
   cluster.spoil(2);
   ASSERT_TRUE(cluster.reports(1, "differs"));
@@ -112,18 +102,15 @@ TEST(Divergence, ABuildWithAnotherFingerprintIsNamedWhenTheNodesMeet) {
   NodeCluster cluster(3);
   const auto install = [&](uint64_t id, uint64_t fingerprint) {
     cluster.options.fingerprint = fingerprint;
-    cluster.simulation.crash(NodeId(id));
-    cluster.simulation.start(NodeId(id));
-    EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    cluster.restart(id);
+    EXPECT_TRUE(cluster.becomes_whole());
     cluster.simulation.run_for(seconds(5));
-    return cluster.at(1)->node()->status().divergence;
+    return cluster.control(1).status().divergence;
   };
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  ASSERT_TRUE(cluster.becomes_whole());
   EXPECT_EQ(install(1, 7), "") << "versions without a fingerprint are not compared";
   EXPECT_EQ(install(2, 8), "node 2 runs a build that behaves differently");
-  EXPECT_THAT(cluster.simulation.log_lines(),
-              ::testing::Contains(::testing::Field(
-                  &sim::LogLine::text, HasSubstr("install the same package on all nodes"))));
+  EXPECT_GT(cluster.lines_with("install the same package on all nodes"), 0);
   EXPECT_EQ(install(2, 7), "");
 }
 

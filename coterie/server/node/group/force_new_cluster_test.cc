@@ -4,67 +4,45 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/base/codec.h"
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/lone_replica_test_util.h"
 #include "coterie/server/node/messages/wire.h"
-#include "coterie/server/node/snapshots/snapshots.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::node::testing {
 namespace {
 
-Entry stamp_entry(uint64_t index, uint64_t term) {
-  Entry header;
-  header.kind = EntryKind::stamp;
-  header.term = Term(term);
-  header.index = Index(index);
-  header.stamp_ms = static_cast<int64_t>(1'000 + index);
-  return make_entry(header, "");
-}
+Entry stamped(uint64_t index) { return stamp_entry(index, 2, static_cast<int64_t>(1'000 + index)); }
 
-Entry request_entry(uint64_t index, uint64_t term) {
-  Entry header = stamp_entry(index, term);
+Entry request_entry(uint64_t index) {
+  Entry header = stamped(index);
   header.kind = EntryKind::commands;
   return make_entry(header,
                     state::block_of({SessionId(1), index, 0}, {state::encoded({"SET", "a", "1"})}));
 }
 
-class Surviving : public ::testing::Test {
+class Surviving : public LoneReplicaTest {
  protected:
   // Seven entries, a snapshot at 5; nodes 1 to 3 are members.
   void SetUp() override {
     world.pass(seconds(1'700'000'000));  // its clock begins in 1970
-    store::Log log(
-        disk, {}, [](uint64_t) {}, [](const Error& error) { ADD_FAILURE() << error.message; });
-    ASSERT_TRUE(log.open());
-    log.write_identity({bootstrap.cluster, NodeId(1), own, to_wire(bootstrap).text()},
-                       [](const Result<void>& done) { ASSERT_TRUE(done); });
-    disk.run_completions();
+    for (const uint64_t id : {2, 3})
+      bootstrap.membership.members.push_back({NodeId(id), ReplicaId{{0, id}}, true});
+    ASSERT_NO_FATAL_FAILURE(found());
     std::vector<Entry> entries;
-    for (uint64_t index = 1; index <= 7; ++index) entries.push_back(request_entry(index, 2));
-    log.write(1, HardState{Term(2), own, false}, entries);
-    log.flush(world.now());
+    for (uint64_t index = 1; index <= 7; ++index) entries.push_back(request_entry(index));
+    log->write(1, HardState{Term(2), own, false}, entries);
+    log->flush(world.now());
     disk.run_completions();
     make_snapshot();
     disk.crash();
+    log.reset();
   }
 
   void make_snapshot() {
     state::State state;
     state::ApplyEffects effects;
-    for (uint64_t index = 1; index <= 5; ++index) state.apply(stamp_entry(index, 2), effects);
-    bool made = false;
-    Snapshots snapshots(
-        disk, {}, 1 << 20,
-        {.made = [&](const raft::SnapshotPoint&, const Result<void>&) { made = true; },
-         .received = {},
-         .data = {},
-         .note = {}});
-    snapshots.make(state, bootstrap.membership);
-    while (!made) {
-      snapshots.work(1 << 20);
-      ASSERT_TRUE(disk.complete_one());
-    }
+    for (uint64_t index = 1; index <= 5; ++index) state.apply(stamped(index), effects);
+    write_snapshot(state);
   }
   void lose_term_and_vote() {
     disk.flip_bit("state", 20, 1);
@@ -88,13 +66,6 @@ class Surviving : public ::testing::Test {
     disk.crash({.survival = sim::Survival::none});
   }
 
-  sim::SimDisk disk{1};
-  StillWorld world{disk};
-  ReplicaId own{{0, 1}};
-  BootstrapRecord bootstrap{{{1, 1}},
-                            {{{NodeId(1), ReplicaId{{0, 1}}, true},
-                              {NodeId(2), ReplicaId{{0, 2}}, true},
-                              {NodeId(3), ReplicaId{{0, 3}}, true}}}};
   std::optional<ForceNewCluster> survivor;
 };
 

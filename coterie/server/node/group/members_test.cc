@@ -8,8 +8,6 @@
 namespace coterie::node::testing {
 namespace {
 
-using MemberAction = MemberChange::Kind;
-
 TEST(Roster, StaysSmallAndForgetsNoRemoval) {
   Roster roster{.cluster = {}, .version = 1, .seats = {{NodeId(1)}}};
   for (uint64_t id = 2; id <= 5'000; ++id) {
@@ -43,60 +41,58 @@ TEST(Members, AnUncommittedRemovalStopsNobody) {
 }
 // Its own removal of a node is not committed, and its successor has given that version to another roster.
 TEST(Members, AReplacedLeaderSurvivesAnotherRosterOfItsVersion) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   const uint64_t leader = cluster.leader(), needed = leader % 3 + 1, stays = needed % 3 + 1;
-  ASSERT_EQ(cluster.change(leader, MemberAction::add, 4), ":1\r\n");
+  ASSERT_EQ(cluster.ask(leader, addition(4)), ":1\r\n");
   cluster.simulation.run_for(seconds(2));
-  Roster other = cluster.at(leader)->node()->roster();
+  Roster other = cluster.control(leader).roster();
   ++other.version;
   other.find(NodeId(stays))->stated.clear();
   const raft::Raft& raft = cluster.replica(leader)->raft();
   cluster.simulation.stall_disk(NodeId(needed));
-  cluster.begin(leader, MemberAction::remove, stays);
+  cluster.post(leader, removal(stays));
   ASSERT_TRUE(cluster.run_until([&] { return raft.membership().voters() == 2; }));
-  cluster.simulation.poke(NodeId(leader), [&] {
-    cluster.at(leader)->on_frame(NodeId(needed), encode_frame(NodeMessage{RosterNotice{other}})[0]);
-  });
+  tell_roster(cluster, needed, leader, other);
   cluster.simulation.run_for(seconds(1));
   ASSERT_TRUE(cluster.simulation.running(NodeId(leader)));
-  EXPECT_TRUE(cluster.at(leader)->node()->roster() == other);
+  EXPECT_TRUE(cluster.control(leader).roster() == other);
 }
 
 // The leader refuses while the other follower is down, and accepts a copy that comes after its return.
 TEST(Members, AChangeThatHappensIsNotAnsweredAsRefused) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   const uint64_t leader = cluster.leader(), asked = leader % 3 + 1, other = asked % 3 + 1;
   sim::LinkOptions slow;
   slow.delay = sim::Delay::uniform(milliseconds(150), milliseconds(151));
   cluster.simulation.link(NodeId(asked), NodeId(leader)).set_options(slow);
   cluster.simulation.crash(NodeId(other));
   cluster.simulation.run_for(seconds(2));
-  EXPECT_THAT(cluster.change(asked, MemberAction::remove, asked), ::testing::StartsWith("-ERR"));
+  EXPECT_THAT(cluster.ask(asked, removal(asked)), ::testing::StartsWith("-ERR"));
   cluster.simulation.run_for(seconds(1));
   cluster.simulation.after(milliseconds(155), [&] { cluster.simulation.start(NodeId(other)); });
-  EXPECT_EQ(cluster.change(asked, MemberAction::remove, asked), ":1\r\n");
-  EXPECT_TRUE(cluster.exits_as_removed(asked));
+  EXPECT_EQ(cluster.ask(asked, removal(asked)), ":1\r\n");
+  EXPECT_TRUE(exits_as_removed(cluster, asked));
 }
 
 TEST(Members, OppositeRequestsTakeEffectOnceEach) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   const uint64_t leader = cluster.leader();
-  ASSERT_EQ(cluster.change(leader, MemberAction::add, 4), ":1\r\n");
+  ASSERT_EQ(cluster.ask(leader, addition(4)), ":1\r\n");
   cluster.simulation.run_for(seconds(1));
-  const uint64_t before = cluster.at(leader)->node()->roster().version;
-  cluster.begin(leader, MemberAction::remove, 4);
+  const uint64_t before = cluster.control(leader).roster().version;
+  cluster.post(leader, removal(4));
   cluster.simulation.run_for(milliseconds(12));
-  EXPECT_EQ(cluster.change(leader, MemberAction::add, 4), ":1\r\n");
-  EXPECT_EQ(cluster.at(leader)->node()->roster().version, before + 2);
+  EXPECT_EQ(cluster.ask(leader, addition(4)), ":1\r\n");
+  EXPECT_EQ(cluster.control(leader).roster().version, before + 2);
 }
 
 TEST(Members, ALeaderThatIsCutOffDoesNotSayThatNothingIsToBeDone) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   const uint64_t leader = cluster.leader();
-  ASSERT_EQ(cluster.change(leader, MemberAction::add, 4), ":1\r\n");
-  EXPECT_EQ(cluster.change(leader, MemberAction::add, 4), ":0\r\n");
+  ASSERT_EQ(cluster.ask(leader, addition(4)), ":1\r\n");
+  EXPECT_EQ(cluster.ask(leader, addition(4)), ":0\r\n");
   cluster.simulation.partition({NodeId(leader)});
-  EXPECT_THAT(cluster.change(leader, MemberAction::add, 4), ::testing::HasSubstr("no majority"));
+  EXPECT_THAT(cluster.ask(leader, addition(4)), ::testing::HasSubstr("no majority"));
 }
 
 TEST(Members, OnlyAMajorityMakesALoneNodeYield) {
@@ -107,65 +103,63 @@ TEST(Members, ALessProtectedNodeGetsNoData) { EXPECT_TRUE(a_less_protected_node_
 TEST(Members, ALateRequestUndoesNothing) { EXPECT_TRUE(a_late_request_undoes_nothing(1)); }
 
 TEST(Members, MayBeMoreThanSixteen) {
-  ChangingCluster cluster(3, 1);
-  for (uint64_t id = 4; id <= 17; ++id)
-    ASSERT_EQ(cluster.change(1, MemberAction::add, id), ":1\r\n");
+  NodeCluster cluster(in_service());
+  for (uint64_t id = 4; id <= 17; ++id) ASSERT_EQ(cluster.ask(1, addition(id)), ":1\r\n");
 }
 
 TEST(Members, AClusterThatNeverChangesWritesNoRoster) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   cluster.simulation.run_for(seconds(3));
   EXPECT_EQ(cluster.replica(1)->raft().membership().context, "");
   EXPECT_FALSE(files_of(cluster.disk(1)).contains(std::string(roster_file)));
 }
 
 TEST(Members, ANodeThatWasAwayFindsPeersThatItHasNeverMet) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   cluster.simulation.crash(NodeId(3));
   cluster.simulation.run_for(seconds(2));
   for (const uint64_t id : {4u, 5u}) {
-    ASSERT_EQ(cluster.change(1, MemberAction::add, id), ":1\r\n");
-    cluster.start_new(id);
+    ASSERT_EQ(cluster.ask(1, addition(id)), ":1\r\n");
+    cluster.add(id);
     ASSERT_TRUE(cluster.comes_to_vote(id));
   }
   cluster.fill(4, 40);  // so that it needs a snapshot
   for (const uint64_t id : {1u, 2u}) {
-    ASSERT_EQ(cluster.change(4, MemberAction::remove, id), ":1\r\n");
-    ASSERT_TRUE(cluster.exits_as_removed(id));
+    ASSERT_EQ(cluster.ask(4, removal(id)), ":1\r\n");
+    ASSERT_TRUE(exits_as_removed(cluster, id));
   }
   cluster.simulation.start(NodeId(3));
   EXPECT_TRUE(cluster.set(3, "key", "back"));
-  EXPECT_EQ(cluster.at(3)->node()->status().members.size(), 3u);
+  EXPECT_EQ(cluster.control(3).status().members.size(), 3u);
 }
 
 TEST(Members, ARemovedNodeAnswersWhatItHasBegunAndRefusesTheRest) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   const uint64_t leaving = cluster.leader(), stays = leaving % 3 + 1;
-  cluster.begin(leaving, MemberAction::remove, leaving);
+  cluster.post(leaving, removal(leaving));
   int64_t acknowledged = 0;
-  while (!cluster.at(leaving)->node()->removed()) {
-    const std::string reply = cluster.ask(leaving, "incr", {"count"}).value_or("no answer");
+  while (!cluster.control(leaving).removed()) {
+    const std::string reply = cluster.ask(leaving, {"incr", "count"});
     if (reply.starts_with("-CLUSTERDOWN not executed: this node was removed")) break;
     ASSERT_EQ(reply, ":" + std::to_string(++acknowledged) + "\r\n");
   }
-  EXPECT_TRUE(cluster.exits_as_removed(leaving));
-  EXPECT_EQ(cluster.ask(stays, "incr", {"count"}), ":" + std::to_string(acknowledged + 1) + "\r\n");
+  EXPECT_TRUE(exits_as_removed(cluster, leaving));
+  EXPECT_EQ(cluster.ask(stays, {"incr", "count"}), ":" + std::to_string(acknowledged + 1) + "\r\n");
 }
 
 TEST(Members, ARemovedNodeAnswersTheReadsThatItHasTaken) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   const uint64_t leaving = cluster.leader() % 3 + 1;
   TestNode& node = *cluster.at(leaving);
+  const ControlGroup& control = cluster.control(leaving);
   std::vector<Ticket> tickets;
-  cluster.begin(cluster.leader(), MemberAction::remove, leaving);
-  while (!node.node()->removed()) {
+  cluster.post(cluster.leader(), removal(leaving));
+  while (!control.removed()) {
     cluster.simulation.poke(NodeId(leaving), [&] {
-      const std::string_view key = "key";
-      if (!node.node()->removed())
-        tickets.push_back(node.node()->read(*state::find_command("get"), 0, {&key, 1}, false));
+      if (!control.removed()) tickets.push_back(node.read({"get", "key"}));
     });
     const Instant next = cluster.simulation.now() + microseconds(100);
-    cluster.run_until([&] { return node.node()->removed() || cluster.simulation.now() >= next; });
+    cluster.run_until([&] { return control.removed() || cluster.simulation.now() >= next; });
   }
   ASSERT_FALSE(tickets.empty());
   ASSERT_TRUE(cluster.run_until([&] { return node.replies.contains(tickets.back()); }, seconds(1)));
@@ -178,37 +172,35 @@ TEST(Members, ALeavingNodeAcceptsNoWriteThatItMayLose) {
 }
 
 TEST(Members, ANodeThatDoesNotAnswerItsNoticeIsRemoved) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   cluster.simulation.run_for(seconds(1));
   const uint64_t leader = cluster.leader(), leaving = leader % 3 + 1;
   cluster.simulation.pause(NodeId(leaving));
   const Instant began = cluster.simulation.now();
-  EXPECT_EQ(cluster.change(leader, MemberAction::remove, leaving), ":1\r\n");
+  EXPECT_EQ(cluster.ask(leader, removal(leaving)), ":1\r\n");
   EXPECT_LT(cluster.simulation.now() - began, seconds(1));
 }
 
 TEST(Members, ANodeAcceptsEventualAgainIfNoRemovalFollowsItsNotice) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   cluster.simulation.run_for(seconds(1));
   const uint64_t leader = cluster.leader(), stays = leader % 3 + 1;
-  cluster.begin(leader, MemberAction::remove, stays);
+  cluster.post(leader, removal(stays));
   cluster.simulation.run_for(milliseconds(10));
   cluster.simulation.crash(NodeId(leader));
   for (const std::string_view start : {"-TRYAGAIN", "$"}) {
-    cluster.at(stays)->replies.clear();
-    count_eventually(cluster, stays);
+    const auto answer = cluster.send(stays, count_eventually);
     cluster.simulation.run_for(seconds(6));
-    ASSERT_EQ(cluster.at(stays)->replies.size(), 1u);
-    EXPECT_EQ(cluster.at(stays)->replies.begin()->second.substr(0, start.size()), start);
+    EXPECT_EQ(answer().substr(0, start.size()), start);
   }
 }
 
 TEST(Members, ARemovedNodeDeliversTheWritesOfEventualThatItHasAcknowledged) {
   for (uint64_t leaving = 1; leaving <= 3; ++leaving) {
-    ChangingCluster cluster(3, 1);
+    NodeCluster cluster(in_service());
     const uint64_t stays = leaving % 3 + 1;
     cluster.at(leaving)->replies.clear();
-    cluster.begin(stays, MemberAction::remove, leaving);
+    cluster.post(stays, removal(leaving));
     int64_t acknowledged = 0;
     const auto has_left = [&] {
       if (!cluster.simulation.running(NodeId(leaving))) return true;
@@ -217,37 +209,31 @@ TEST(Members, ARemovedNodeDeliversTheWritesOfEventualThatItHasAcknowledged) {
       return false;
     };
     for (int sent = 0; sent < 20; ++sent) {
-      count_eventually(cluster, leaving);
+      cluster.post(leaving, count_eventually);
       cluster.run_until(has_left, microseconds(100));
     }
     ASSERT_TRUE(cluster.run_until(has_left));
     ASSERT_GT(acknowledged, 0);
-    EXPECT_EQ(cluster.ask(stays, "incr", {"count"}),
+    EXPECT_EQ(cluster.ask(stays, {"incr", "count"}),
               ":" + std::to_string(acknowledged + 1) + "\r\n");
   }
 }
 
 TEST(Members, ANodeThatHasJustStartedAsksBeforeItAcceptsEventual) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   cluster.simulation.partition({NodeId(3)});
-  cluster.simulation.crash(NodeId(3));
-  cluster.simulation.start(NodeId(3));
-  const auto reply_after = [&](Duration time) {
-    cluster.simulation.run_for(time);
-    cluster.at(3)->replies.clear();
-    count_eventually(cluster, 3);
-    const bool answered = cluster.run_until([&] { return !cluster.at(3)->replies.empty(); });
-    return answered ? cluster.at(3)->replies.begin()->second : "no answer";
-  };
-  EXPECT_THAT(reply_after(seconds(1)), ::testing::StartsWith("-LOADING not stored"));
-  EXPECT_THAT(reply_after(seconds(2)), ::testing::StartsWith("$"));
+  cluster.restart(3);
+  cluster.simulation.run_for(seconds(1));
+  EXPECT_THAT(cluster.ask(3, count_eventually), ::testing::StartsWith("-LOADING not stored"));
+  cluster.simulation.run_for(seconds(2));
+  EXPECT_THAT(cluster.ask(3, count_eventually), ::testing::StartsWith("$"));
 }
 
 TEST(Members, AFullDiskDelaysOnlyTheFile) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   const uint64_t full = cluster.leader() % 3 + 1;
-  cluster.disk(full).set_capacity(cluster.disk(full).used_bytes());
-  EXPECT_EQ(cluster.change(cluster.leader(), MemberAction::add, 4), ":1\r\n");
+  cluster.fill_disk(full);
+  EXPECT_EQ(cluster.ask(cluster.leader(), addition(4)), ":1\r\n");
   cluster.simulation.run_for(seconds(3));
   EXPECT_FALSE(files_of(cluster.disk(full)).contains(std::string(roster_file)));
   cluster.disk(full).set_capacity(sim::DiskOptions().capacity_bytes);
@@ -256,11 +242,11 @@ TEST(Members, AFullDiskDelaysOnlyTheFile) {
 }
 
 TEST(Members, NothingChangesWithoutAMajority) {
-  ChangingCluster cluster(3, 1);
+  NodeCluster cluster(in_service());
   cluster.simulation.crash(NodeId(2));
   cluster.simulation.crash(NodeId(3));
   cluster.simulation.run_for(seconds(2));
-  EXPECT_THAT(cluster.change(1, MemberAction::remove, 3),
+  EXPECT_THAT(cluster.ask(1, removal(3)),
               ::testing::StartsWith("-CLUSTERDOWN not executed: no majority"));
 }
 

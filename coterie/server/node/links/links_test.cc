@@ -2,7 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/links_test_util.h"
+#include "coterie/base/random.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/raft/lone_machine.h"
 
 namespace coterie::node::testing {
@@ -17,7 +18,22 @@ void make_third_a_witness(NodeOptions& options) {
   options.replica.raft.witness = options.node == NodeId(3);
 }
 
-void expect_calm_large_write(LinkedNodes& cluster, uint64_t through, uint64_t copies) {
+// So many writes of 20 kB at node 1. Returns the last reply, or the first error.
+std::string fill(NodeCluster& cluster, int writes) {
+  std::string reply = cluster.ok;
+  for (int i = 0; i < writes && reply == cluster.ok; ++i)
+    reply = cluster.run(1, {"set", "filler", std::string(20'000, 'x')});
+  return reply;
+}
+
+void add_read_replica(NodeCluster& cluster) {
+  cluster.add(4);
+  cluster.send(1, [](Node& one) {
+    return one.change_members({MemberChange::Kind::add, NodeId(4), "host4:1", true});
+  });
+}
+
+void expect_calm_large_write(NodeCluster& cluster, uint64_t through, uint64_t copies) {
   const int64_t elections = cluster.elections();
   cluster.sent_bytes = 0;
   const auto large = cluster.send(through, {"set", "large", std::string(long_value_bytes, 'x')});
@@ -33,23 +49,23 @@ void expect_calm_large_write(LinkedNodes& cluster, uint64_t through, uint64_t co
 }
 
 TEST(SlowLinks, ALargeValueCausesNoElectionAndTravelsOnce) {
-  LinkedNodes cluster;
+  NodeCluster cluster(linked_nodes());
   cluster.narrow(thin_link);
   expect_calm_large_write(cluster, 1, 2);
   expect_calm_large_write(cluster, 2, 3);
 }
 
 TEST(SlowLinks, OneGroupsValueCausesNoElectionInAnother) {
-  LinkedNodes cluster;
+  NodeCluster cluster(linked_nodes());
   cluster.shard(3);
   cluster.narrow(thin_link);
   for (uint64_t id = 1; id <= 3; ++id) expect_calm_large_write(cluster, id, 3);
 }
 
 TEST(SlowLinks, AWitnessPassesItsLogOnInOneTerm) {
-  LinkedNodes cluster(make_third_a_witness);
+  NodeCluster cluster(linked_nodes(make_third_a_witness));
   cluster.simulation.crash(NodeId(2));
-  ASSERT_EQ(cluster.fill(100), cluster.ok);
+  ASSERT_EQ(fill(cluster, 100), cluster.ok);
   cluster.simulation.crash(NodeId(1));
   cluster.narrow(thin_link);
   const int64_t elections = cluster.elections();
@@ -60,13 +76,13 @@ TEST(SlowLinks, AWitnessPassesItsLogOnInOneTerm) {
 
 TEST(SlowLinks, ANodeIsReadyOnlyWhenItHasCaughtUp) {
   for (const uint64_t id : {2, 3}) {
-    LinkedNodes cluster(make_third_a_witness);
+    NodeCluster cluster(linked_nodes(make_third_a_witness));
     cluster.simulation.crash(NodeId(id));
-    ASSERT_EQ(cluster.fill(600), cluster.ok);
+    ASSERT_EQ(fill(cluster, 600), cluster.ok);
     const Index missed = cluster.machine(1).commit();
     cluster.narrow(thin_link * 4, id);
     cluster.simulation.start(NodeId(id));
-    ASSERT_TRUE(cluster.until([&] { return cluster.node(id).not_ready_reason().empty(); }));
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.node(id).not_ready_reason().empty(); }));
     EXPECT_GE(cluster.node(id).status().applied, missed);
   }
 }
@@ -118,7 +134,7 @@ TEST(SlowLinks, GroupsKeepTheQueueOfTheirLinkShort) {
 // Links break in one direction or both, and heal, while each node counts and the next one reads.
 TEST(BrokenLinks, EveryNodeServesEveryKeyExactlyOnce) {
   for (const uint32_t groups : {0, 3}) {
-    LinkedNodes cluster;
+    NodeCluster cluster(linked_nodes());
     if (groups > 0) cluster.shard(groups);
     std::map<std::string, int> counts;
     for (uint64_t round = 0; round < 6; ++round) {
@@ -144,8 +160,8 @@ TEST(BrokenLinks, EveryNodeServesEveryKeyExactlyOnce) {
 // Either end of the detour crashes, or the node in between, while a write is under way.
 TEST(BrokenLinks, CrashesOnADetourLoseNoWriteAndRepeatNone) {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
-    LinkedNodes cluster([](NodeOptions& options) { options.replica.request_timeout = seconds(30); },
-                        seed);
+    NodeCluster cluster(linked_nodes(
+        [](NodeOptions& options) { options.replica.request_timeout = seconds(30); }, seed));
     if (seed % 2 == 0) cluster.shard(2);
     cluster.narrow(thin_link);
     cluster.cut(1, 2);
@@ -155,8 +171,7 @@ TEST(BrokenLinks, CrashesOnADetourLoseNoWriteAndRepeatNone) {
       const NodeId victim((writer + random.below(2)) % 3 + 1);
       const auto answer = cluster.send(writer, {"incr", "a"});
       cluster.simulation.run_for(milliseconds(random.between(0, 150)));
-      cluster.simulation.crash(victim);
-      cluster.simulation.start(victim);
+      cluster.restart(victim.value);
       ASSERT_EQ(cluster.await(answer), ":" + std::to_string(count) + "\r\n") << seed;
       ASSERT_EQ(cluster.run(victim.value, {"get", "a"}), "$1\r\n" + std::to_string(count) + "\r\n")
           << seed;
@@ -165,21 +180,21 @@ TEST(BrokenLinks, CrashesOnADetourLoseNoWriteAndRepeatNone) {
 }
 
 TEST(BrokenLinks, ALargeValueTakesASlowDetourToARestartedNode) {
-  LinkedNodes cluster([](NodeOptions& options) { options.replica.request_timeout = seconds(30); });
+  NodeCluster cluster(
+      linked_nodes([](NodeOptions& options) { options.replica.request_timeout = seconds(30); }));
   cluster.cut(1, 2);
-  cluster.simulation.crash(NodeId(2));
-  cluster.simulation.start(NodeId(2));
+  cluster.restart(2);
   ASSERT_EQ(cluster.run(2, {"set", "a", "1"}), cluster.ok);
   cluster.narrow(thin_link);
   expect_calm_large_write(cluster, 1, 3);
 }
 
-bool is_ready(LinkedNodes& cluster, uint64_t id) {
+bool is_ready(NodeCluster& cluster, uint64_t id) {
   return cluster.node(id).not_ready_reason().empty();
 }
 
 TEST(Readiness, EndsWhenNoLeaderHearsTheNode) {
-  LinkedNodes cluster;
+  NodeCluster cluster(linked_nodes());
   cluster.shard(2);
   for (const uint64_t to : {1, 2}) cluster.simulation.block(NodeId(3), NodeId(to));
   EXPECT_THAT(cluster.run(3, {"get", "a"}), HasSubstr("-CLUSTERDOWN"));
@@ -187,19 +202,16 @@ TEST(Readiness, EndsWhenNoLeaderHearsTheNode) {
   EXPECT_THAT(cluster.node(3).not_ready_reason(), HasSubstr("cannot reach the leader of group"));
   EXPECT_TRUE(is_ready(cluster, 1) && is_ready(cluster, 2));
   cluster.simulation.heal();
-  EXPECT_TRUE(cluster.until([&] { return is_ready(cluster, 3); }));
+  EXPECT_TRUE(cluster.run_until([&] { return is_ready(cluster, 3); }));
   EXPECT_EQ(cluster.run(3, {"get", "a"}), "_\r\n");
 }
 
 // The links form the chain 4, 1, 2, 3, and node 3 alone has a group.
 TEST(Readiness, EndsWhereNoDetourLeadsAndARestartDoesNotRestoreIt) {
-  LinkedNodes cluster;
+  NodeCluster cluster(linked_nodes());
   cluster.shard(3, 1);
-  cluster.add(4);
-  cluster.ask(1, [](Node& one) {
-    return one.change_members({MemberChange::Kind::add, NodeId(4), "host4:1", true});
-  });
-  ASSERT_TRUE(cluster.until([&] { return is_ready(cluster, 4); }));
+  add_read_replica(cluster);
+  ASSERT_TRUE(cluster.run_until([&] { return is_ready(cluster, 4); }));
   cluster.simulation.run_for(seconds(2));
   cluster.cut(4, 2);
   cluster.cut(4, 3);
@@ -207,52 +219,48 @@ TEST(Readiness, EndsWhereNoDetourLeadsAndARestartDoesNotRestoreIt) {
   cluster.simulation.run_for(seconds(12));
   EXPECT_THAT(cluster.node(4).not_ready_reason(), HasSubstr("cannot reach the leader of group 4"));
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_TRUE(is_ready(cluster, id)) << id;
-  cluster.simulation.crash(NodeId(4));
-  cluster.simulation.start(NodeId(4));
+  cluster.restart(4);
   cluster.simulation.run_for(milliseconds(100));
   EXPECT_FALSE(cluster.simulation.run_until([&] { return is_ready(cluster, 4); }, seconds(8)));
   cluster.simulation.heal();
-  ASSERT_TRUE(cluster.until([&] { return is_ready(cluster, 4); }));
+  ASSERT_TRUE(cluster.run_until([&] { return is_ready(cluster, 4); }));
   EXPECT_EQ(cluster.run(4, {"dbsize"}), ":0\r\n");
 }
 
 TEST(Readiness, LastsWhileAGroupIsDownForEverybodyAndReturnsAfterARestart) {
-  LinkedNodes cluster;
+  NodeCluster cluster(linked_nodes());
   cluster.shard(3, 1);
   cluster.simulation.crash(NodeId(3));
   ASSERT_FALSE(cluster.simulation.run_until(
       [&] { return !is_ready(cluster, 1) || !is_ready(cluster, 2); }, seconds(12)));
-  cluster.simulation.crash(NodeId(2));
-  cluster.simulation.start(NodeId(2));
+  cluster.restart(2);
   EXPECT_FALSE(cluster.simulation.run_until([&] { return !is_ready(cluster, 1); }, seconds(5)));
   EXPECT_TRUE(is_ready(cluster, 2));
 }
 
 TEST(SpareMembers, ASlowReadReplicaFallsBehindAndCatchesUpLater) {
-  LinkedNodes cluster([](NodeOptions& options) {
+  NodeCluster cluster(linked_nodes([](NodeOptions& options) {
     options.replica.catch_up_log_bytes = options.replica.snapshot_log_bytes = 256u << 10;
     options.replica.keep_log_bytes = 4u << 10;
     options.replica.raft.pacing_interval = {};  // or a voter would lag by more than that bound
-  });
-  cluster.add(4);
-  cluster.ask(1, [](Node& one) {
-    return one.change_members({MemberChange::Kind::add, NodeId(4), "host4:1", true});
-  });
+  }));
+  add_read_replica(cluster);
   ASSERT_EQ(cluster.run(4, {"set", "a", "1"}), cluster.ok);
   cluster.narrow(thin_link, 4);
-  ASSERT_EQ(cluster.fill(250), cluster.ok);
+  ASSERT_EQ(fill(cluster, 250), cluster.ok);
   EXPECT_EQ(cluster.lines_with("writes are slowed"), 0);
   EXPECT_GT(cluster.machine(1).first_stored(), cluster.machine(4).last_index());
-  EXPECT_TRUE(
-      cluster.until([&] { return cluster.machine(4).commit() == cluster.machine(1).commit(); }));
+  EXPECT_TRUE(cluster.run_until(
+      [&] { return cluster.machine(4).commit() == cluster.machine(1).commit(); }));
 }
 
 // The third voter is no spare member: after one failure, every write waits for all that it lacks.
 TEST(SlowVoter, SlowsWritersOnlyFromHalfTheBoundOnAndCanThenStandIn) {
-  LinkedNodes cluster([](NodeOptions& options) { options.replica.catch_up_log_bytes = 2u << 20; });
+  NodeCluster cluster(
+      linked_nodes([](NodeOptions& options) { options.replica.catch_up_log_bytes = 2u << 20; }));
   const auto time_of = [&](int writes) {
     const Instant began = cluster.simulation.now();
-    EXPECT_EQ(cluster.fill(writes), cluster.ok);
+    EXPECT_EQ(fill(cluster, writes), cluster.ok);
     return (cluster.simulation.now() - began).ms();
   };
   const int64_t usual_ms = time_of(40);
@@ -260,7 +268,7 @@ TEST(SlowVoter, SlowsWritersOnlyFromHalfTheBoundOnAndCanThenStandIn) {
   cluster.narrow(thin_link, 3);
   EXPECT_LT(time_of(40), usual_ms * 2);
   EXPECT_EQ(cluster.lines_with("writes are slowed"), 0);
-  ASSERT_EQ(cluster.fill(400), cluster.ok);
+  ASSERT_EQ(fill(cluster, 400), cluster.ok);
   EXPECT_EQ(cluster.lines_with("writes are slowed"), 1);
   cluster.simulation.crash(NodeId(2));
   EXPECT_LT(time_of(1), 4'000);
@@ -312,17 +320,17 @@ TEST(SpareMembers, AWitnessKeepsNoLogForADeadLearnerWhichMustThenReachIt) {
 }
 
 TEST(OverdueKeys, AreRefusedWhileTheWitnessIsFull) {
-  LinkedNodes cluster([](NodeOptions& options) {
+  NodeCluster cluster(linked_nodes([](NodeOptions& options) {
     make_third_a_witness(options);
     options.log.reserve_bytes = store::reserve_for_segments(options.log.segment_bytes);
-  });
+  }));
   cluster.simulation.disk(NodeId(3)).set_capacity(3u << 20);
   cluster.simulation.crash(NodeId(2));
   cluster.run(1, {"set", "login", "valid", "ex", "20"});
   cluster.run(1, {"hset", "hash", "code", "1", "name", "2"});
   cluster.run(1, {"hexpire", "hash", "20", "fields", "1", "code"});
   cluster.simulation.run_for(seconds(4));
-  EXPECT_THAT(cluster.fill(300), HasSubstr("coterie member remove 2"));
+  EXPECT_THAT(fill(cluster, 300), HasSubstr("coterie member remove 2"));
   for (int i = 0; i < 500 && cluster.run(1, {"del", std::string(8'000, 'k')}) == ":0\r\n";) ++i;
   EXPECT_THAT(cluster.run(1, {"get", "login"}), HasSubstr("valid"));
   cluster.simulation.run_for(seconds(17));
@@ -338,12 +346,10 @@ TEST(OverdueKeys, AreRefusedWhileTheWitnessIsFull) {
 
 TEST(OverdueKeys, AreHiddenFromStaleReadsOfANodeThatIsCutOff) {
   for (const uint32_t groups : {0, 2}) {
-    LinkedNodes cluster;
+    NodeCluster cluster(linked_nodes());
     if (groups > 0) cluster.shard(groups);
     const auto stale_get = [&](std::string_view key) {
-      return cluster.await(cluster.ask(3, [&](Node& one) {
-        return one.router().read({1}, *state::find_command("get"), 0, {&key, 1}, true, {});
-      }));
+      return cluster.read(3, {"get", key}, true);
     };
     cluster.run(1, {"set", "a", "valid", "ex", "3"});
     cluster.run(1, {"set", "b", "valid", "ex", "300"});
@@ -358,7 +364,7 @@ TEST(OverdueKeys, AreHiddenFromStaleReadsOfANodeThatIsCutOff) {
 
 TEST(OverdueKeys, AreNotServedJustAfterTheirDeadlineAndDelayNoOtherRead) {
   for (const uint32_t groups : {0, 2}) {
-    LinkedNodes cluster;
+    NodeCluster cluster(linked_nodes());
     if (groups > 0) cluster.shard(groups);
     cluster.run(1, {"hsetex", "{a}hash", "px", "200", "fields", "1", "code", "valid"});
     ASSERT_EQ(cluster.run(1, {"set", "a", "valid", "px", "200"}), cluster.ok);
@@ -383,7 +389,7 @@ TEST(OverdueKeys, AreNotServedJustAfterTheirDeadlineAndDelayNoOtherRead) {
 }
 
 TEST(OverdueKeys, AFollowerDoesNotWaitForAHeartbeat) {
-  LinkedNodes cluster;
+  NodeCluster cluster(linked_nodes());
   for (uint64_t round = 0; round < 6; ++round) {
     ASSERT_EQ(cluster.run(1, {"set", "a", "valid", "px", "50"}), cluster.ok);
     const Instant limit = cluster.simulation.now() + milliseconds(70);
@@ -395,7 +401,7 @@ TEST(OverdueKeys, AFollowerDoesNotWaitForAHeartbeat) {
 
 TEST(OverdueKeys, AreWaitedForWhileTheirEntryIsHeldUp) {
   for (const uint32_t groups : {0, 2}) {
-    LinkedNodes cluster;
+    NodeCluster cluster(linked_nodes());
     if (groups > 0) cluster.shard(groups);
     ASSERT_EQ(cluster.run(1, {"set", "a", "valid", "px", "200"}), cluster.ok);
     cluster.simulation.run_for(milliseconds(100));

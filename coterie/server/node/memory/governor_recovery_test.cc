@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 
 #include "coterie/base/out_of_memory.h"
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/node/messages/allocator.h"
 #include "coterie/server/state/data/cluster_settings.h"
 
@@ -17,13 +17,12 @@ class ScatteredHeap : public ::testing::Test, public Allocator {
   void SetUp() override {
     cluster.options.allocator = this;
     cluster.options.replica.snapshot_step_bytes_max = 64;
-    cluster.simulation.crash(NodeId(1));
-    cluster.simulation.start(NodeId(1));
-    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    cluster.restart(1);
+    ASSERT_TRUE(cluster.becomes_whole());
     ASSERT_TRUE(cluster.set(1, "old", "pins its page"));
     // A snapshot takes many turns for it.
-    cluster.ask(1, "eval",
-                {"for i = 1, 3000 do redis.call('rpush', 'long', ('v'):rep(300)) end", "0"});
+    cluster.ask(
+        1, {"eval", "for i = 1, 3000 do redis.call('rpush', 'long', ('v'):rep(300)) end", "0"});
     keys = &cluster.replica(1)->state();
   }
 
@@ -49,24 +48,21 @@ class ScatteredHeap : public ::testing::Test, public Allocator {
     std::free(piece);
   }
 
-  void write(std::string_view command, const std::vector<std::string_view>& args) {
-    cluster.at(1)->node()->write(*state::find_command(command), 0, args);
-  }
   void write_in_one_entry() {
-    for (unsigned i = 0; i < new_keys; ++i) write("set", {std::to_string(i), "v"});
+    for (unsigned i = 0; i < new_keys; ++i) cluster.at(1)->write({"set", std::to_string(i), "v"});
   }
   void expect_all_keys_within_the_limit() {
     ASSERT_TRUE(
         cluster.run_until([&] { return keys->keys() == old_keys + new_keys && scattered == 0; }));
     EXPECT_LT(peak, limit);
-    EXPECT_EQ(cluster.ask(1, "get", {"old"}), "$13\r\npins its page\r\n");
+    EXPECT_EQ(cluster.ask(1, {"get", "old"}), "$13\r\npins its page\r\n");
   }
 
   static constexpr unsigned old_keys = 2, new_keys = 140;
   uint64_t limit = 256u << 20, scattered = 140u << 20, peak = 0;
   size_t moving_bytes = 0;
   const state::State* keys = nullptr;
-  testing::NodeCluster cluster{1};
+  NodeCluster cluster{1};
 };
 
 TEST_F(ScatteredHeap, IsRecoveredBetweenTheRequestsOfOneEntry) {
@@ -76,10 +72,8 @@ TEST_F(ScatteredHeap, IsRecoveredBetweenTheRequestsOfOneEntry) {
 
 TEST_F(ScatteredHeap, IsRecoveredBeforeAScriptKeepsACopyOfTheKeys) {
   scattered = 120u << 20;  // the first 64 keys fit
-  cluster.simulation.poke(NodeId(1), [&] {
-    write("eval",
-          {"for i = 1, ARGV[1] do redis.call('set', i, 'v') end", "0", std::to_string(new_keys)});
-  });
+  cluster.post(1, {"eval", "for i = 1, ARGV[1] do redis.call('set', i, 'v') end", "0",
+                   std::to_string(new_keys)});
   expect_all_keys_within_the_limit();
 }
 
@@ -87,15 +81,14 @@ TEST_F(ScatteredHeap, ASnapshotThatPinsItIsGivenUpAtTheLastMoment) {
   const auto is_frozen = [&] {
     return cluster.replica(1)->snapshotter().files().holds_frozen_state();
   };
-  Ticket saving = 0;
-  cluster.simulation.poke(NodeId(1), [&] {
-    saving = *cluster.at(1)->node()->save();
+  const auto saving = cluster.send(1, [&](Node& node) {
+    const Ticket ticket = *node.save();
     write_in_one_entry();
+    return ticket;
   });
   ASSERT_TRUE(cluster.run_until(is_frozen));
   expect_all_keys_within_the_limit();
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.at(1)->replies.contains(saving); }));
-  EXPECT_THAT(cluster.at(1)->replies[saving], ::testing::HasSubstr("memory is short"));
+  EXPECT_THAT(cluster.await(saving), ::testing::HasSubstr("memory is short"));
 }
 
 TEST_F(ScatteredHeap, TheCeilingFollowsALimitThatChanges) {

@@ -5,13 +5,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/tools/sim/run_length_codec.h"
 
 namespace coterie::node {
 namespace {
 
-class TieredCluster : public testing::NodeCluster {
+class TieredCluster : public NodeCluster {
  public:
   explicit TieredCluster(uint64_t nodes, uint64_t seed = 1, uint16_t level = feature_level_known)
       : NodeCluster(nodes, seed) {
@@ -26,7 +26,7 @@ class TieredCluster : public testing::NodeCluster {
         .on_write = [this](
                         const state::ValueName& name,
                         std::string_view content) { contents_[name] = Payload::copy_of(content); }};
-    for (uint64_t id = 1; id <= nodes; ++id) restart(id);
+    restart_all();
     EXPECT_TRUE(run_until([&] { return leader() != 0 && status(leader()).in_force; }));
   }
 
@@ -39,13 +39,7 @@ class TieredCluster : public testing::NodeCluster {
   TieringStatus status(uint64_t id) {
     return replica(id) != nullptr ? replica(id)->tiering_status() : TieringStatus();
   }
-  uint64_t follower() { return leader() % options.named.size() + 1; }
 
-  void restart(uint64_t id) {
-    if (simulation.running(NodeId(id))) simulation.crash(NodeId(id));
-    simulation.start(NodeId(id));
-    EXPECT_TRUE(run_until([&] { return at(id) != nullptr; }));
-  }
   void fill(int first, int end, int shift = 0) {
     for (int i = first; i < end; ++i)
       ASSERT_TRUE(set(leader(), std::to_string(i), value(i + shift)));
@@ -56,18 +50,9 @@ class TieredCluster : public testing::NodeCluster {
   void save(uint64_t id) {
     const Index applied = replica(leader())->state().applied();
     ASSERT_TRUE(run_until([&] { return replica(id)->state().applied() >= applied; }));
-    EXPECT_EQ(await(id, submit(id, [](Group& node) { return *node.save(); })), "+OK\r\n");
+    EXPECT_EQ(NodeCluster::save(id), "+OK\r\n");
   }
-  Ticket read(uint64_t id, std::string_view key, uint64_t line = 1) {
-    return submit(id, [&](Group& node) {
-      return node.read(*state::find_command("get"), 0, {&key, 1}, false, {}, line);
-    });
-  }
-  std::string await(uint64_t id, Ticket ticket) {
-    return run_until([&] { return at(id)->replies.contains(ticket); }) ? at(id)->replies[ticket]
-                                                                       : "";
-  }
-  std::string get(uint64_t id, int key) { return await(id, read(id, std::to_string(key))); }
+  std::string get(uint64_t id, int key) { return read(id, {"get", std::to_string(key)}); }
   void damage(uint64_t id, int number) {
     for (const std::string& name : disk(id).names()) {
       const size_t found = name.ends_with(".values") ? disk(id).content(name).find(value(number))
@@ -79,13 +64,6 @@ class TieredCluster : public testing::NodeCluster {
   int halts = 0;
 
  private:
-  Ticket submit(uint64_t id, const std::function<Ticket(Group&)>& request) {
-    Ticket ticket = 0;
-    simulation.poke(NodeId(id), [&] { ticket = request(*at(id)->node()); });
-    EXPECT_TRUE(run_until([&] { return ticket != 0; }));
-    return ticket;
-  }
-
   std::map<state::ValueName, Payload> contents_;
 };
 
@@ -93,25 +71,28 @@ TEST(Tiering, AColdReadHoldsUpOnlyItsOwnConnection) {
   TieredCluster cluster(1);
   cluster.fill(0, 3);
   cluster.disk(1).stall(".values");
-  const Ticket cold = cluster.read(1, "0"), behind = cluster.read(1, "absent");
-  EXPECT_EQ(cluster.await(1, cluster.read(1, "absent", 2)), "_\r\n");
+  const auto get = [&](std::string_view key) {
+    return cluster.send(1, [&](Node&) { return cluster.at(1)->read(1, {"get", key}); });
+  };
+  const auto cold = get("0"), behind = get("absent");
+  EXPECT_EQ(cluster.run(1, {"get", "absent"}), "_\r\n");
   EXPECT_TRUE(cluster.set(1, "1", "new"));
-  EXPECT_FALSE(cluster.at(1)->replies.contains(cold));
-  EXPECT_FALSE(cluster.at(1)->replies.contains(behind));
+  EXPECT_FALSE(cold.has_come());
+  EXPECT_FALSE(behind.has_come());
   cluster.simulation.resume_disk(NodeId(1));
-  EXPECT_EQ(cluster.await(1, cold), TieredCluster::reply(0));
-  EXPECT_EQ(cluster.await(1, behind), "_\r\n");
+  EXPECT_EQ(cluster.await(cold), TieredCluster::reply(0));
+  EXPECT_EQ(cluster.await(behind), "_\r\n");
 }
 
 TEST(Tiering, ValuesThatAWriteNamesAreFetchedAhead) {
   for (const uint64_t nodes : {1u, 3u}) {
     TieredCluster cluster(nodes);
     cluster.fill(0, 3);
-    EXPECT_EQ(cluster.ask(1, "append", {"0", "!"}), ":2004\r\n");
-    EXPECT_EQ(cluster.ask(1, "eval", {"return redis.call('get', KEYS[1])", "1", "1"}),
+    EXPECT_EQ(cluster.ask(1, {"append", "0", "!"}), ":2004\r\n");
+    EXPECT_EQ(cluster.ask(1, {"eval", "return redis.call('get', KEYS[1])", "1", "1"}),
               TieredCluster::reply(1));
     EXPECT_EQ(cluster.status(1).blocking_reads, 0u);
-    EXPECT_EQ(cluster.ask(1, "eval", {"return redis.call('get', 2)", "0"}),
+    EXPECT_EQ(cluster.ask(1, {"eval", "return redis.call('get', 2)", "0"}),
               TieredCluster::reply(2));
     // A node without peers tries the script first, and this one has no cache.
     EXPECT_EQ(cluster.status(1).blocking_reads, nodes == 1 ? 2u : 1u);
@@ -153,7 +134,7 @@ TEST(Tiering, ACheckpointWaitsUntilItsValuesAreDurable) {
   const Index before = cluster.replica(1)->raft().snapshot().index;
   for (int i = 3; i < 60; ++i)
     ASSERT_TRUE(cluster.set(1, std::to_string(i), TieredCluster::value(i)));
-  cluster.ask(1, "del", {"0"});
+  cluster.ask(1, {"del", "0"});
   EXPECT_EQ(cluster.replica(1)->raft().snapshot().index, before);
   cluster.restart(1);
   EXPECT_EQ(cluster.get(1, 0), "_\r\n");
@@ -165,7 +146,7 @@ TEST(Tiering, DeletionsGiveSpaceBackAndPowerCutsLoseNothing) {
     TieredCluster cluster(1, seed);
     cluster.fill(0, 100);
     for (int i = 0; i < 100; ++i) {
-      if (i % 10 != 0) cluster.ask(1, "del", {std::to_string(i)});
+      if (i % 10 != 0) cluster.ask(1, {"del", std::to_string(i)});
     }
     cluster.save(1);
     const uint64_t before = cluster.status(1).file_bytes;
@@ -188,10 +169,9 @@ class NearlyFullDisk : public ::testing::Test {
     cluster.options.log.reserve_bytes = 256u << 10;
     cluster.restart(1);
     for (int i = 0; i < lists; ++i)
-      ASSERT_EQ(
-          cluster.ask(1, "rpush",
-                      {std::to_string(i), "old", std::to_string(i) + std::string(20'000, 'v')}),
-          ":2\r\n");
+      ASSERT_EQ(cluster.ask(1, {"rpush", std::to_string(i), "old",
+                                std::to_string(i) + std::string(20'000, 'v')}),
+                ":2\r\n");
     cluster.save(1);
     cluster.simulation.run_for(seconds(3));
     uint64_t used = 0;
@@ -200,9 +180,7 @@ class NearlyFullDisk : public ::testing::Test {
     cluster.disk(1).set_capacity(used + cluster.options.log.reserve_bytes + room_bytes);
     cluster.simulation.run_for(seconds(1));
   }
-  std::string trim(int list) {
-    return cluster.ask(1, "ltrim", {std::to_string(list), "1", "-1"}).value_or("");
-  }
+  std::string trim(int list) { return cluster.ask(1, {"ltrim", std::to_string(list), "1", "-1"}); }
 
   TieredCluster cluster{1};
 };
@@ -215,37 +193,31 @@ TEST_F(NearlyFullDisk, TrimmingWaitsUntilOldCopiesAreFreed) {
     ASSERT_LE(cluster.status(1).unstored_bytes, room_bytes + overflow_bytes);
   }
   cluster.restart(1);
-  EXPECT_EQ(cluster.ask(1, "llen", {"199"}), ":1\r\n");
+  EXPECT_EQ(cluster.ask(1, {"llen", "199"}), ":1\r\n");
 }
 
 TEST_F(NearlyFullDisk, WhatCannotFitIsRefusedAndKeysCanStillBeDeleted) {
   fill_up_to(200'000);
-  cluster.simulation.poke(NodeId(1), [&] {
-    for (int i = 0; i < lists; ++i) {
-      const std::string key = std::to_string(i);
-      const std::string_view args[] = {key, "1", "-1"};
-      cluster.at(1)->node()->write(*state::find_command("ltrim"), 0, args);
-    }
-  });
-  ASSERT_EQ(cluster.ask(1, "del", {"100"}), ":1\r\n");
+  for (int i = 0; i < lists; ++i) cluster.post(1, {"ltrim", std::to_string(i), "1", "-1"});
+  ASSERT_EQ(cluster.ask(1, {"del", "100"}), ":1\r\n");
   EXPECT_THAT(cluster.at(1)->replies,
               ::testing::Contains(
                   ::testing::Pair(::testing::_, ::testing::StartsWith("-DISKFULL not executed"))));
   EXPECT_LE(cluster.status(1).unstored_bytes, overflow_bytes);
   cluster.restart(1);
-  EXPECT_EQ(cluster.ask(1, "llen", {"0"}), ":1\r\n");
-  EXPECT_EQ(cluster.ask(1, "llen", {"199"}), ":2\r\n");
+  EXPECT_EQ(cluster.ask(1, {"llen", "0"}), ":1\r\n");
+  EXPECT_EQ(cluster.ask(1, {"llen", "199"}), ":2\r\n");
 }
 
 TEST(Tiering, AHashIsFetchedBeforeItsFieldExpires) {
   TieredCluster cluster(1);
-  cluster.ask(1, "hset", {"h", "token", "1", "body", TieredCluster::value(0)});
-  cluster.ask(1, "hexpire", {"h", "5", "FIELDS", "1", "token"});
+  cluster.ask(1, {"hset", "h", "token", "1", "body", TieredCluster::value(0)});
+  cluster.ask(1, {"hexpire", "h", "5", "FIELDS", "1", "token"});
   cluster.save(1);
   cluster.restart(1);
   EXPECT_EQ(cluster.status(1).stored_values, 1u);
   cluster.simulation.run_for(seconds(6));
-  EXPECT_EQ(cluster.ask(1, "hlen", {"h"}), ":1\r\n");
+  EXPECT_EQ(cluster.ask(1, {"hlen", "h"}), ":1\r\n");
   EXPECT_EQ(cluster.status(1).blocking_reads, 0u);
 }
 
@@ -271,10 +243,7 @@ TEST(Tiering, AValueThatHasStoppedTheNodeIsRepairedBeforeItIsUsedAgain) {
   cluster.fill(0, 40);
   const uint64_t victim = cluster.follower();
   cluster.damage(victim, 7);
-  cluster.simulation.poke(NodeId(cluster.leader()), [&] {
-    const std::string_view args[] = {"redis.call('set', 99, redis.call('get', 7))", "0"};
-    cluster.at(cluster.leader())->node()->write(*state::find_command("eval"), 0, args);
-  });
+  cluster.post(cluster.leader(), {"eval", "redis.call('set', 99, redis.call('get', 7))", "0"});
   ASSERT_TRUE(cluster.run_until([&] { return cluster.halts == 1; }));
   cluster.restart(victim);
   EXPECT_EQ(cluster.get(victim, 99), TieredCluster::reply(7));
@@ -287,14 +256,12 @@ TEST(Tiering, AReplicaJoinsAnewIfNoPeerHasItsValue) {
   const uint64_t victim = cluster.follower();
   cluster.simulation.crash(NodeId(victim));
   cluster.damage(victim, 7);
-  cluster.ask(cluster.leader(), "append", {"7", "!"});
+  cluster.ask(cluster.leader(), {"append", "7", "!"});
   cluster.fill(0, 0);
   cluster.restart(victim);
   ASSERT_TRUE(cluster.run_until([&] { return !cluster.simulation.running(NodeId(victim)); }));
   cluster.restart(victim);
-  ASSERT_TRUE(cluster.run_until([&] {
-    return cluster.replica(victim) != nullptr && cluster.replica(victim)->raft().may_vote();
-  }));
+  ASSERT_TRUE(cluster.comes_to_vote(victim));
   EXPECT_THAT(cluster.get(victim, 7), ::testing::EndsWith("v!\r\n"));
   EXPECT_EQ(cluster.status(victim).fetched_values, 1u);
 }
@@ -304,7 +271,7 @@ TEST(Tiering, ASingleNodeRefusesOnlyWhatNeedsALostValue) {
   cluster.fill(0, 20);
   cluster.damage(1, 7);
   EXPECT_THAT(cluster.get(1, 7), ::testing::HasSubstr("damaged"));
-  EXPECT_THAT(cluster.ask(1, "append", {"7", "!"}).value_or(""), ::testing::HasSubstr("damaged"));
+  EXPECT_THAT(cluster.ask(1, {"append", "7", "!"}), ::testing::HasSubstr("damaged"));
   EXPECT_EQ(cluster.get(1, 8), TieredCluster::reply(8));
   EXPECT_TRUE(cluster.set(1, "7", "new"));
   EXPECT_TRUE(cluster.run_until([&] { return cluster.status(1).damaged_values == 0; }));
@@ -315,7 +282,7 @@ TEST(Tiering, WritingTheSameContentAgainReplacesADamagedRecord) {
   cluster.fill(0, 40);
   cluster.damage(1, 7);
   cluster.restart(1);
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  ASSERT_TRUE(cluster.elects());
   cluster.fill(7, 8);
   EXPECT_EQ(cluster.status(1).blocking_reads, 0u);
   cluster.restart(1);
@@ -333,7 +300,7 @@ TEST(Tiering, ItIsSwitchedOffAndOnNodeByNode) {
   EXPECT_TRUE(cluster.run_until(
       [&] { return cluster.status(2).file_bytes == 0 && !cluster.status(1).in_force; }));
   cluster.options.replica.tiering.on = true;
-  for (const uint64_t id : {1, 2, 3}) cluster.restart(id);
+  cluster.restart_all();
   EXPECT_TRUE(cluster.run_until(
       [&] { return cluster.status(2).stored_values == 40 && cluster.status(1).in_force; }));
 }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,11 +11,11 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/sharding/catalog.h"
 #include "coterie/server/state/sharding/operations.h"
-#include "coterie/tools/sim/simulation.h"
 
 namespace coterie::shard::testing {
 
@@ -75,36 +74,33 @@ inline std::vector<NodeId> node_ids(const std::vector<uint64_t>& numbers) {
   return ids;
 }
 
-class GroupsCluster {
+class GroupsCluster : public NodeCluster {
  public:
   static constexpr GroupId group{2};  // the first that is added
   using Answer = std::shared_ptr<std::optional<std::string>>;
 
   explicit GroupsCluster(uint64_t nodes, uint64_t seed = 1, uint16_t level = feature_level_known)
-      : simulation(seeded(seed)) {
-    state::reclaim_all();
-    options.replica.feature_level = level;
-    options.log.segment_bytes = 64u << 10;
-    options.replica.snapshot_log_bytes = 16u << 10;
-    options.replica.keep_log_bytes = 2u << 10;
-    options.replica.catch_up_log_bytes = 8u << 10;
-    options.replica.memory_ceiling = 8ull << 30;
-    for (uint64_t id = 1; id <= nodes; ++id)
-      options.named[NodeId(id)] = "node" + std::to_string(id) + ":1";
-    for (const auto& [id, address] : options.named) {
-      simulation.add_node(id, [this, id = id](world::World& world) {
-        node::NodeOptions own = options;
-        own.node = id;
-        return std::make_unique<GroupsNode>(world, own);
-      });
-    }
+      : NodeCluster({.nodes = nodes,
+                     .seed = seed,
+                     .address = "node{}:1",
+                     .limits =
+                         [level](node::NodeOptions& all) {
+                           all.replica.feature_level = level;
+                           all.log.segment_bytes = 64u << 10;
+                           all.replica.snapshot_log_bytes = 16u << 10;
+                           all.replica.keep_log_bytes = 2u << 10;
+                           all.replica.catch_up_log_bytes = 8u << 10;
+                           all.replica.memory_ceiling = 8ull << 30;
+                         },
+                     .patience = seconds(60),
+                     .host =
+                         [](world::World& world, const node::NodeOptions& own) {
+                           return ClusterSetup::Host{std::make_unique<GroupsNode>(world, own)};
+                         }}) {
     EXPECT_TRUE(run_until([&] { return at(1)->control->not_ready_reason().empty(); }));
   }
 
-  GroupsNode* at(uint64_t id) { return static_cast<GroupsNode*>(simulation.process(NodeId(id))); }
-  bool run_until(const std::function<bool()>& condition, Duration at_most = seconds(60)) {
-    return simulation.run_until(condition, at_most);
-  }
+  GroupsNode* at(uint64_t id) { return NodeCluster::at<GroupsNode>(id); }
 
   Answer send(uint64_t through, GroupId to, const state::CommandDefinition& command,
               const std::vector<std::string>& words, CallId* call = nullptr) {
@@ -157,6 +153,26 @@ class GroupsCluster {
     change_map(through, [&](state::ShardMap& map) { map.find(group)->nodes = node_ids(nodes); });
   }
 
+  // Lets the group serve reads.
+  void give_catalog() {
+    const state::Operation catalog = state::SetCatalog{
+        group, 1, state::encode_catalog(node::live_state(at(1)->control)->data())};
+    await(send(1, group, *state::command_by_number(state::number::shard_operation),
+               {state::encode(catalog).text()}));
+  }
+  Answer send_get(uint64_t through, bool at_any_replica) {
+    auto answer = std::make_shared<std::optional<std::string>>();
+    simulation.poke(NodeId(through), [=, this] {
+      const std::string_view key = "key";
+      at(through)->groups.read(group,
+                               {.command = state::find_command("get"),
+                                .args = {&key, 1},
+                                .at_any_replica = at_any_replica},
+                               [answer](const Reply& reply) { *answer = reply.text(); });
+    });
+    return answer;
+  }
+
   // Of the running nodes just these hold a replica, all maps say so, and the first leads.
   bool is_on(const std::vector<uint64_t>& nodes, GroupId which = group) {
     const std::vector<NodeId> wanted = node_ids(nodes);
@@ -186,20 +202,6 @@ class GroupsCluster {
         simulation.disk(NodeId(id)).names(),
         [](const std::string& name) { return parse_file_of_group(name).has_value(); }));
   }
-  size_t lines_with(std::string_view text) const {
-    return static_cast<size_t>(std::ranges::count_if(simulation.log_lines(), [&](const auto& line) {
-      return line.text.find(text) != std::string::npos;
-    }));
-  }
-
-  static sim::SimOptions seeded(uint64_t seed) {
-    sim::SimOptions seeded_options;
-    seeded_options.seed = seed;
-    return seeded_options;
-  }
-
-  node::NodeOptions options;
-  sim::Simulation simulation;
 };
 
 }  // namespace coterie::shard::testing

@@ -2,8 +2,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/host/testing/node_test_util.h"
-#include "coterie/server/node/testing/inspect.h"
+#include "coterie/server/host/testing/still_world.h"
 #include "coterie/server/shard/groups/groups_test_util.h"
 
 namespace coterie::shard::testing {
@@ -11,8 +10,7 @@ namespace {
 
 void restart(GroupsCluster& cluster, uint64_t id) {
   EXPECT_EQ(cluster.simulation.stop_reason(NodeId(id)), std::nullopt);
-  cluster.simulation.crash(NodeId(id));
-  cluster.simulation.start(NodeId(id));
+  cluster.restart(id);
 }
 
 TEST(Replicas, AGroupIsFoundedAndItsFirstNodeLeads) {
@@ -36,8 +34,7 @@ TEST(Replicas, AGroupKeepsItsFeatureLevelUntilAllNodesOfTheClusterAreUpgraded) {
   };
   const auto upgrade = [&](uint64_t id) {
     cluster.options.replica.feature_level = feature_level_known;
-    cluster.simulation.crash(NodeId(id));
-    cluster.simulation.start(NodeId(id));
+    cluster.restart(id);
     cluster.simulation.run_for(seconds(5));
   };
   cluster.add_group({1, 2, 3});
@@ -66,8 +63,7 @@ TEST(Replicas, AGroupReachesTheLevelOfTheClusterWhileOneOfItsMembersIsDown) {
   });
   for (const uint64_t id : {1, 2, 4}) {
     cluster.simulation.run_for(seconds(3));
-    cluster.simulation.crash(NodeId(id));
-    cluster.simulation.start(NodeId(id));
+    cluster.restart(id);
   }
   cluster.simulation.run_for(seconds(5));
   EXPECT_EQ(node::live_state(cluster.at(1)->groups.find(GroupsCluster::group))->feature_level(),
@@ -277,8 +273,7 @@ TEST(Replicas, TheyNoteTheCommandThatTheyApplyForTheCrashRecord) {
   cluster.options.replica.after_apply = [&](const Entry& entry) {
     if (entry.bytes.view().find("counter") != std::string::npos) command = applying.command;
   };
-  cluster.simulation.crash(NodeId(1));
-  cluster.simulation.start(NodeId(1));
+  cluster.restart(1);
   cluster.add_group({1});
   ASSERT_TRUE(cluster.settles_on({1}));
   ASSERT_EQ(cluster.ask(1, "incr", {"counter"}), ":1\r\n");
@@ -289,8 +284,7 @@ TEST(Replicas, AWipedNodeGetsItsReplicaBack) {
   GroupsCluster cluster(3);
   cluster.add_group({1, 2, 3});
   ASSERT_EQ(cluster.ask(2, "incr", {"counter"}), ":1\r\n");
-  cluster.simulation.wipe(NodeId(1));
-  cluster.simulation.start(NodeId(1));
+  cluster.restart_empty(1);
   ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
   EXPECT_EQ(cluster.ask(1, "incr", {"counter"}), ":2\r\n");
 }
@@ -299,8 +293,7 @@ TEST(Replicas, FoundersThatHaveAllLostTheirDataDoNotFoundTheGroupAgain) {
   GroupsCluster cluster(3);
   cluster.add_group({3});
   ASSERT_EQ(cluster.ask(1, "incr", {"counter"}), ":1\r\n");
-  cluster.simulation.wipe(NodeId(3));
-  cluster.simulation.start(NodeId(3));
+  cluster.restart_empty(3);
   ASSERT_TRUE(cluster.run_until([&] { return !cluster.at(3)->groups.held_here().empty(); }));
   EXPECT_EQ(cluster.ask(1, "incr", {"counter"}),
             "-CLUSTERDOWN not executed: no majority (group 2)\r\n");

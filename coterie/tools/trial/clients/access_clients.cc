@@ -2,6 +2,7 @@
 #include "coterie/tools/trial/clients/access_clients.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include <fmt/format.h>
@@ -47,16 +48,7 @@ class AccessClients::MessageTap final : public Wiretap {
 };
 
 AccessClients::AccessClients(sim::Simulation& simulation, const Plan& plan)
-    : simulation_(simulation), plan_(plan) {}
-
-AccessClients::Actor& AccessClients::add_actor() {
-  std::vector<NodeId> nodes(plan_.founders());
-  for (size_t i = 0; i < nodes.size(); ++i) nodes[i] = NodeId(i + 1);
-  const auto number = first_access_client + static_cast<uint32_t>(actors_.size());
-  const uint64_t seed = mix_seed(mix_seed(plan_.seed, 83), number);
-  return *actors_.emplace_back(
-      new Actor{SimClient(simulation_, number, nodes, seed), Random(mix_seed(seed, 0))});
-}
+    : ActingClients(simulation, plan, first_access_client, 83) {}
 
 void AccessClients::start() {
   if (plan_.restricted == 0) return;
@@ -74,23 +66,6 @@ void AccessClients::start() {
         [this, &client](NodeId) { return std::make_unique<MessageTap>(*this, client); });
     go_on(client);
   }
-}
-
-void AccessClients::move_to(const std::vector<NodeId>& nodes) {
-  for (const auto& actor : actors_) actor->connection.move_to(nodes);
-}
-
-void AccessClients::finish(const std::vector<NodeId>& healed) {
-  finished_ = true;
-  move_to(healed);
-}
-
-void AccessClients::after_pause(Actor& actor, Duration mean,
-                                void (AccessClients::*action)(Actor&)) {
-  const double pause_ns = actor.random.exponential(static_cast<double>(mean.ns));
-  simulation_.after(nanoseconds(static_cast<int64_t>(pause_ns)), [this, &actor, action] {
-    if (!finished_) (this->*action)(actor);
-  });
 }
 
 void AccessClients::go_on(Actor& client) {
@@ -126,13 +101,13 @@ void AccessClients::administer(Actor& actor) {
 
 // Their nodes may not have applied the change yet.
 void AccessClients::probe(size_t user) {
-  for (const auto& client : actors_) {
-    if (!client->probes || client->user != user || client->connection.busy() || finished_) continue;
-    const size_t area = client->random.below(access_areas);
-    if (client->random.chance(0.5)) {
-      write(*client, area);
+  for (Actor& client : actors_) {
+    if (!client.probes || client.user != user || client.connection.busy() || finished_) continue;
+    const size_t area = client.random.below(access_areas);
+    if (client.random.chance(0.5)) {
+      write(client, area);
     } else {
-      attempt(*client, {"LRANGE", list_of_area(area), "-1", "-1"},
+      attempt(client, {"LRANGE", list_of_area(area), "-1", "-1"},
               {{"lrange", area, right_to_read}});
     }
   }

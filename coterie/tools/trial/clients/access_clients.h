@@ -10,46 +10,40 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "coterie/server/state/state.h"
 #include "coterie/tools/trial/checks/access_check.h"
+#include "coterie/tools/trial/clients/further_clients.h"
 #include "coterie/tools/trial/cluster/group_replicas.h"
-#include "coterie/tools/trial/cluster/sim_client.h"
-#include "coterie/tools/trial/plan/plan.h"
 
 namespace coterie::trial {
 
+struct AccessActor {
+  SimClient connection;
+  Random random;
+  bool subscribes = false;
+  bool probes = false;  // it reads and writes only when a change has just been acknowledged
+  std::optional<size_t> user = std::nullopt;  // none: not logged in
+  Instant logged_in = {};
+};
+
 // Does nothing in a run without restricted clients.
-class AccessClients {
+class AccessClients : public ActingClients<AccessClients, AccessActor> {
  public:
   AccessClients(sim::Simulation& simulation, const Plan& plan);
 
   void start();
-  void move_to(const std::vector<NodeId>& nodes);  // they know only these from now on
-  // They begin nothing new, and leave all other nodes.
-  void finish(const std::vector<NodeId>& healed);
   // When all is quiet: looks for writes that should not be there.
   void check_data(const GroupReplicas& groups);
 
-  const std::optional<std::string>& broken() const { return broken_; }
   // Whether there are restricted clients, and none of their requests was allowed, or none was denied.
   bool vacuous() const { return plan_.restricted > 0 && (allowed_ == 0 || denied_ == 0); }
 
  private:
-  using Words = std::vector<std::string>;
-  using Response = std::optional<resp::Value>;  // none: the connection has ended
-  struct Actor {
-    SimClient connection;
-    Random random;
-    bool subscribes = false;
-    bool probes = false;  // it reads and writes only when a change has just been acknowledged
-    std::optional<size_t> user = std::nullopt;  // none: not logged in
-    Instant logged_in = {};
-  };
+  using Actor = AccessActor;
   // A request, by the unique text that it writes or publishes.
   struct Deed {
     std::string text;
@@ -59,8 +53,6 @@ class AccessClients {
   };
   class MessageTap;
 
-  Actor& add_actor();
-  void after_pause(Actor& actor, Duration mean, void (AccessClients::*action)(Actor&));
   void ask(Actor& actor, Words words, std::function<void(const Response&)> then);
   void administer(Actor& actor);
   void probe(size_t user);
@@ -78,16 +70,11 @@ class AccessClients {
   void check(const Deed& deed);
   std::string new_token() { return "token-" + std::to_string(++tokens_); }
 
-  sim::Simulation& simulation_;
-  const Plan& plan_;
-  std::vector<std::unique_ptr<Actor>> actors_;
   std::vector<UserHistory> users_;
   std::array<size_t, 2> current_users_ = {};
   std::array<size_t, access_areas> waiting_ = {};  // restricted clients in BLPOP
   std::map<std::string, Deed> deeds_;
   uint64_t tokens_ = 0, allowed_ = 0, denied_ = 0;
-  bool finished_ = false;
-  std::optional<std::string> broken_;
 };
 
 }  // namespace coterie::trial

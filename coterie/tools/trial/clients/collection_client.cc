@@ -56,11 +56,7 @@ constexpr std::string_view collection_keys[] = {"list", "hash",   "set",     "sc
 }  // namespace
 
 CollectionClient::CollectionClient(sim::Simulation& simulation, const Plan& plan, Oracle& oracle)
-    : simulation_(simulation),
-      plan_(plan),
-      oracle_(oracle),
-      shape_(shape_of(plan)),
-      random_(mix_seed(plan.seed, 4'303)) {}
+    : TimedClients(simulation, plan, oracle, 4'303), shape_(shape_of(plan)) {}
 
 void CollectionClient::start() {
   const bool values_move = plan_.shards > 0 && plan_.knobs.cold_keys > 0;
@@ -78,10 +74,7 @@ void CollectionClient::keep_sending() {
   if (simulation_.now() >= end_) return;
   simulation_.after(milliseconds(random_.between(2, 12)), [this] { keep_sending(); });
   if (connection_->busy()) return;
-  if (random_.chance(0.05)) {
-    const NodeId node(1 + random_.below(plan_.nodes));
-    connection_->begin(random_.next(), node);
-  }
+  if (random_.chance(0.05)) go_to_any_node(*connection_);
   if (shape_.large_elements && random_.chance(0.02)) return replace_large_element();
   for (int count = plan_.shards > 0 ? 4 : 1; count > 0; --count) send(draw());
 }

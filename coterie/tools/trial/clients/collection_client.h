@@ -7,14 +7,12 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/trial/checks/oracle.h"
-#include "coterie/tools/trial/cluster/sim_client.h"
-#include "coterie/tools/trial/plan/plan.h"
+#include "coterie/tools/trial/clients/further_clients.h"
 #include "coterie/tools/workload/data_shape.h"
 
 namespace coterie::trial {
 
-class CollectionClient {
+class CollectionClient : private TimedClients {
  public:
   CollectionClient(sim::Simulation& simulation, const Plan& plan, Oracle& oracle);
 
@@ -28,13 +26,8 @@ class CollectionClient {
   std::vector<std::string> draw();
   std::string draw_name();
 
-  sim::Simulation& simulation_;
-  const Plan& plan_;
-  Oracle& oracle_;
   const workload::DataShape shape_;
-  Random random_;
   std::string key_prefix_;
-  Instant end_;
   std::optional<SimClient> connection_;
 };
 

@@ -6,9 +6,8 @@
 namespace coterie::trial {
 
 FeedClients::FeedClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle)
-    : judge_(oracle), random_(mix_seed(plan.seed, 3'901)), nodes_(plan.founders()) {
+    : judge_(oracle), random_(mix_seed(plan.seed, 3'901)), nodes_(plan.founder_ids()) {
   constexpr uint32_t first_feed_client = 500;
-  for (size_t i = 0; i < nodes_.size(); ++i) nodes_[i] = NodeId(i + 1);
   connections_.reserve(plan.feeds);
   followers_.reserve(plan.feeds);
   for (uint32_t i = 0; i < plan.feeds; ++i) {

@@ -16,7 +16,7 @@ constexpr size_t visitors_max = 200;
 }  // namespace
 
 LoginClients::LoginClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle)
-    : simulation_(simulation), plan_(plan), oracle_(oracle), random_(mix_seed(plan.seed, 4'004)) {}
+    : TimedClients(simulation, plan, oracle, 4'004) {}
 
 void LoginClients::start() {
   if (!plan_.logins) return;
@@ -51,8 +51,7 @@ void LoginClients::administer() {
       user = add_user();
     } else {
       users_[user].withdraw();
-      const NodeId node(1 + random_.below(plan_.nodes));
-      administrator_->begin(random_.next(), node);
+      go_to_any_node(*administrator_);
     }
     simulation_.after(pause, [this] { administer(); });
   });

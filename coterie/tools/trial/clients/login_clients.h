@@ -14,13 +14,11 @@
 #include <vector>
 
 #include "coterie/tools/trial/checks/login_check.h"
-#include "coterie/tools/trial/checks/oracle.h"
-#include "coterie/tools/trial/cluster/sim_client.h"
-#include "coterie/tools/trial/plan/plan.h"
+#include "coterie/tools/trial/clients/further_clients.h"
 
 namespace coterie::trial {
 
-class LoginClients {
+class LoginClients : private TimedClients {
  public:
   LoginClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle);
 
@@ -43,11 +41,6 @@ class LoginClients {
   void ask_for_rights(Visitor& visitor);
   void check(const Visitor& visitor, int64_t rights, Instant asked);
 
-  sim::Simulation& simulation_;
-  const Plan& plan_;
-  Oracle& oracle_;
-  Random random_;
-  Instant end_;
   std::optional<SimClient> administrator_;
   std::deque<Visitor> visitors_;
   std::vector<LoginHistory> users_;

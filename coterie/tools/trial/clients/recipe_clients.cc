@@ -43,13 +43,11 @@ bool was_without_effect(const resp::Value& reply) {
 RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle,
                              const std::function<void(std::string&)>& edit)
     : oracle_(oracle) {
-  std::vector<NodeId> nodes(plan.founders());
-  for (size_t i = 0; i < nodes.size(); ++i) nodes[i] = NodeId(i + 1);
   clients_.reserve(plan.recipes);
   for (uint32_t i = 0; i < plan.recipes; ++i) {
-    clients_.push_back(std::make_unique<RecipeClient>(simulation, first_recipe_client + i, nodes,
-                                                      mix_seed(mix_seed(plan.seed, 3'701), i),
-                                                      plan.dependent_jobs, edit));
+    clients_.push_back(std::make_unique<RecipeClient>(
+        simulation, first_recipe_client + i, plan.founder_ids(),
+        mix_seed(mix_seed(plan.seed, 3'701), i), plan.dependent_jobs, edit));
   }
   oracle_.follow_transactions(std::bind_front(&RecipeClients::committed, this));
   oracle_.follow_all_groups([this](const workload::model::Command& command,

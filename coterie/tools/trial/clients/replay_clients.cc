@@ -49,7 +49,7 @@ bool may_forget_replies_early(const Plan& plan) {
 }  // namespace
 
 ReplayClients::ReplayClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle)
-    : simulation_(simulation), plan_(plan), oracle_(oracle), random_(mix_seed(plan.seed, 4'003)) {}
+    : TimedClients(simulation, plan, oracle, 4'003) {}
 
 void ReplayClients::start() {
   end_ = simulation_.now() + plan_.duration;
@@ -70,10 +70,7 @@ void ReplayClients::keep_sending(SimClient& connection, Draw draw) {
   simulation_.after(milliseconds(random_.between(10, 90)),
                     [this, &connection, draw] { keep_sending(connection, draw); });
   if (connection.busy()) return;
-  if (random_.chance(0.1)) {
-    const NodeId node(1 + random_.below(plan_.nodes));
-    connection.begin(random_.next(), node);
-  }
+  if (random_.chance(0.1)) go_to_any_node(connection);
   for (const Words& words : (this->*draw)()) {
     connection.command({{}, {}, words, milliseconds(300)},
                        [this, words](const workload::Answer& answer) {

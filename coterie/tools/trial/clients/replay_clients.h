@@ -16,13 +16,11 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/trial/checks/oracle.h"
-#include "coterie/tools/trial/cluster/sim_client.h"
-#include "coterie/tools/trial/plan/plan.h"
+#include "coterie/tools/trial/clients/further_clients.h"
 
 namespace coterie::trial {
 
-class ReplayClients {
+class ReplayClients : private TimedClients {
  public:
   ReplayClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle);
 
@@ -39,11 +37,6 @@ class ReplayClients {
   std::vector<Words> draw_names();
   void heard(const Words& request, const resp::Value& reply);
 
-  sim::Simulation& simulation_;
-  const Plan& plan_;
-  Oracle& oracle_;
-  Random random_;
-  Instant end_;
   std::deque<SimClient> connections_;
   int64_t number_ = 0, token_ = 0, names_ = 0;  // the highest that were sent
   int64_t names_taken_ = 0;                     // about: replays count too

@@ -10,11 +10,7 @@ namespace coterie::trial {
 
 SteadyReaders::SteadyReaders(sim::Simulation& simulation, const Plan& plan, Promises& promises,
                              Oracle& oracle)
-    : simulation_(simulation),
-      plan_(plan),
-      promises_(promises),
-      oracle_(oracle),
-      random_(mix_seed(plan.seed, 4'002)) {}
+    : TimedClients(simulation, plan, oracle, 4'002), promises_(promises) {}
 
 void SteadyReaders::start() {
   if (!plan_.readers) return;

@@ -7,13 +7,11 @@
 #include <deque>
 #include <map>
 
-#include "coterie/tools/trial/checks/oracle.h"
-#include "coterie/tools/trial/cluster/sim_client.h"
-#include "coterie/tools/trial/plan/plan.h"
+#include "coterie/tools/trial/clients/further_clients.h"
 
 namespace coterie::trial {
 
-class SteadyReaders {
+class SteadyReaders : private TimedClients {
  public:
   SteadyReaders(sim::Simulation& simulation, const Plan& plan, Promises& promises, Oracle& oracle);
 
@@ -23,12 +21,7 @@ class SteadyReaders {
  private:
   void read_at(NodeId node);
 
-  sim::Simulation& simulation_;
-  const Plan& plan_;
   Promises& promises_;
-  Oracle& oracle_;
-  Random random_;
-  Instant end_;
   std::map<NodeId, std::deque<SimClient>> connections_;
 };
 

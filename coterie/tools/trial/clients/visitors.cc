@@ -57,7 +57,7 @@ bool drops_whole_cache(std::string_view pushed) {
 }  // namespace
 
 Visitors::Visitors(sim::Simulation& simulation, const Plan& plan, Oracle& oracle)
-    : simulation_(simulation), plan_(plan), oracle_(oracle), random_(mix_seed(plan.seed, 4'004)) {}
+    : TimedClients(simulation, plan, oracle, 4'004) {}
 
 void Visitors::start() {
   if (plan_.knobs.visits == 0) return;

@@ -10,15 +10,13 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/clients/dialogue.h"
+#include "coterie/tools/trial/clients/further_clients.h"
 #include "coterie/tools/trial/clients/tour.h"
-#include "coterie/tools/trial/cluster/sim_client.h"
-#include "coterie/tools/trial/plan/plan.h"
 
 namespace coterie::trial {
 
-class Visitors {
+class Visitors : private TimedClients {
  public:
   Visitors(sim::Simulation& simulation, const Plan& plan, Oracle& oracle);
 
@@ -78,11 +76,6 @@ class Visitors {
   static std::string filled(const Visit& visit, std::string_view text);
   static Words filled(const Visit& visit, const Words& words);
 
-  sim::Simulation& simulation_;
-  const Plan& plan_;
-  Oracle& oracle_;
-  Random random_;
-  Instant end_;
   std::vector<NodeId> nodes_;
   std::optional<Tour> tour_;
   std::deque<Visit> visits_;

@@ -35,16 +35,7 @@ std::string planned_zone(const Plan& plan, NodeId node) {
 }
 
 ZoneClients::ZoneClients(sim::Simulation& simulation, const Plan& plan)
-    : simulation_(simulation), plan_(plan), unnoticed_(hidden_suspension(plan)) {}
-
-ZoneClients::Actor& ZoneClients::add_actor() {
-  std::vector<NodeId> nodes(plan_.founders());
-  for (size_t i = 0; i < nodes.size(); ++i) nodes[i] = NodeId(i + 1);
-  const auto number = first_zone_client + static_cast<uint32_t>(actors_.size());
-  const uint64_t seed = mix_seed(mix_seed(plan_.seed, 87), number);
-  return *actors_.emplace_back(
-      new Actor{SimClient(simulation_, number, nodes, seed), Random(mix_seed(seed, 0))});
-}
+    : ActingClients(simulation, plan, first_zone_client, 87), unnoticed_(hidden_suspension(plan)) {}
 
 void ZoneClients::start() {
   if (!plan_.zones) return;
@@ -54,17 +45,6 @@ void ZoneClients::start() {
   token_readers_.resize(plan_.nodes);
   for (Actor*& reader : token_readers_) reader = &add_actor();
   write(add_actor());
-}
-
-void ZoneClients::move_to(const std::vector<NodeId>& nodes) {
-  for (const auto& actor : actors_) actor->connection.move_to(nodes);
-}
-
-void ZoneClients::after_pause(Actor& actor, Duration mean, void (ZoneClients::*action)(Actor&)) {
-  const double pause_ns = actor.random.exponential(static_cast<double>(mean.ns));
-  simulation_.after(nanoseconds(static_cast<int64_t>(pause_ns)), [this, &actor, action] {
-    if (!finished_) (this->*action)(actor);
-  });
 }
 
 void ZoneClients::ask(Actor& actor, Words words, bool same_connection,

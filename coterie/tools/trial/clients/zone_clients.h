@@ -10,13 +10,11 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "coterie/tools/trial/cluster/sim_client.h"
-#include "coterie/tools/trial/plan/plan.h"
+#include "coterie/tools/trial/clients/further_clients.h"
 
 namespace coterie::trial {
 
@@ -31,32 +29,27 @@ std::optional<std::string> check_maintenance(sim::Simulation& simulation, const 
                                              const std::vector<NodeId>& voters,
                                              const AwaitCondition& run_until);
 
+struct ZoneActor {
+  SimClient connection;
+  Random random;
+};
+
 // Does nothing in a run without zones.
-class ZoneClients {
+class ZoneClients : public ActingClients<ZoneClients, ZoneActor> {
  public:
   ZoneClients(sim::Simulation& simulation, const Plan& plan);
 
   void start();
-  void move_to(const std::vector<NodeId>& nodes);  // they know only these from now on
-  void finish() { finished_ = true; }              // they begin nothing new
 
-  const std::optional<std::string>& broken() const { return broken_; }
   bool vacuous() const { return !token_readers_.empty() && reads_checked_ == 0; }
 
  private:
-  using Words = std::vector<std::string>;
-  using Response = std::optional<resp::Value>;  // none: the connection has ended
-  struct Actor {
-    SimClient connection;
-    Random random;
-  };
+  using Actor = ZoneActor;
   struct Acknowledged {
     Instant at;
     int64_t value = 0;
   };
 
-  Actor& add_actor();
-  void after_pause(Actor& actor, Duration mean, void (ZoneClients::*action)(Actor&));
   void ask(Actor& actor, Words words, bool same_connection,
            std::function<void(const Response&)> then);
   void operate(Actor& actor);
@@ -67,15 +60,10 @@ class ZoneClients {
                   std::function<void()> then);
   int64_t acknowledged_before(Instant time) const;
 
-  sim::Simulation& simulation_;
-  const Plan& plan_;
-  std::vector<std::unique_ptr<Actor>> actors_;
   std::vector<Actor*> token_readers_;
   std::vector<Acknowledged> acknowledged_;  // in both orders
   Duration unnoticed_;                      // time that may pass without a node's clocks showing it
   uint64_t reads_checked_ = 0;
-  bool finished_ = false;
-  std::optional<std::string> broken_;
 };
 // Undoes all drains and the preferred zone, so that the leader and the clients stay where they are.
 std::optional<std::string> end_maintenance(sim::Simulation& simulation, const Plan& plan,

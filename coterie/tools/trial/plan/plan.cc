@@ -247,6 +247,12 @@ Plan draw_with_shards(const PlanOptions& options) {
 
 }  // namespace
 
+std::vector<NodeId> Plan::founder_ids() const {
+  std::vector<NodeId> ids(founders());
+  for (size_t i = 0; i < ids.size(); ++i) ids[i] = NodeId(i + 1);
+  return ids;
+}
+
 PlanOptions sharded_plan_options(uint32_t shards) {
   PlanOptions options;
   options.shards = shards;

@@ -182,6 +182,7 @@ struct Plan {
   bool calm = false;  // without faults, nobody may be refused, as with shards: cluster/calm_check.h
 
   uint32_t founders() const { return nodes - spares; }
+  std::vector<NodeId> founder_ids() const;
   bool changes_members() const { return spares != 0 || !changes.empty(); }
   bool operator==(const Plan&) const = default;
 };
