@@ -16,8 +16,8 @@ class RestingCluster : public NodeCluster {
   static constexpr GroupId first{2};
 
   explicit RestingCluster(uint32_t groups = 1, uint64_t seed = 1, bool detours = false)
-      : NodeCluster(linked_nodes(
-            [=](node::NodeOptions& own) { own.asks_for_detours = detours; }, seed)) {
+      : NodeCluster(
+            linked_nodes([=](node::NodeOptions& own) { own.asks_for_detours = detours; }, seed)) {
     shard(groups);
     EXPECT_EQ(run(1, {"set", "key", "0"}), ok);
     EXPECT_TRUE(comes_to_rest());
