@@ -8,7 +8,6 @@
 #include <rapidcheck/gtest.h>
 
 #include "coterie/base/random.h"
-#include "coterie/base/text/escaping.h"
 
 namespace coterie {
 namespace {
@@ -69,7 +68,12 @@ struct HoldsGrown {
   uint8_t last = 0;
 };
 
-std::string hex(const Payload& bytes) { return in_hex(bytes.view()); }
+std::string hex(const Payload& bytes) {
+  std::string text;
+  for (const char byte : bytes.view())
+    text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return text;
+}
 
 TEST(Codec, LittleEndianAtAPlace) {
   char place[8];

@@ -6,7 +6,6 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/random.h"
-#include "coterie/base/text/escaping.h"
 
 namespace coterie {
 namespace {
@@ -18,6 +17,12 @@ const Entry header{.group = GroupId(5),
                    .index = Index(9),
                    .stamp_ms = 1'700'000'000'123,
                    .bytes = {}};
+
+std::string hex(std::string_view bytes) {
+  std::string text;
+  for (const char byte : bytes) text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return text;
+}
 
 TEST(Entry, ComesBackAsItWas) {
   const Entry entry = make_entry(header, "hello");
@@ -35,7 +40,7 @@ TEST(Entry, ComesBackAsItWas) {
 
 // The layout is a format: these bytes are in logs.
 TEST(Entry, TheBytesNeverChange) {
-  EXPECT_EQ(in_hex(make_entry(header, "hello").bytes.view()),
+  EXPECT_EQ(hex(make_entry(header, "hello").bytes.view()),
             "2d000000"
             "b8f87bb9"
             "05000000"
