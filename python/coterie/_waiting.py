@@ -1,4 +1,4 @@
-"""How the recipes wait for a wake-up. See docs/decisions/0076-python-waiters.md.
+"""How the recipes wait for a wake-up. See docs/decisions/0056-recipes.md.
 
 The first few waiters of a client block on connections of their own, which is fastest. All others sleep, and two threads work for them: one watches their
 keys (_listener.py), and one sends in batches the calls that they would otherwise wake up for, such as the renewal of a place in a line.

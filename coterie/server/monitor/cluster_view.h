@@ -1,4 +1,4 @@
-// What one node knows of all nodes, from their reports (docs/decisions/0120-console.md). Their past is
+// What one node knows of all nodes, from their reports (docs/decisions/0054-metrics-and-console.md). Their past is
 // kept. What a node says of its present is dropped as soon as it stops answering.
 //
 // No two clocks are compared. A report tells the time of its sender, and its samples and events are

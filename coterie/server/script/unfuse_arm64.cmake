@@ -1,6 +1,6 @@
 # For link_lua.cmake. On ARM64, the compiler of Lua's archive has fused the multiplication and the subtraction of `a % b` into one
 # instruction, which rounds once where x86-64 rounds twice. Each such instruction is replaced by a jump to a stub that takes two steps.
-# The reasons are in docs/decisions/0099-same-results-on-arm64.md.
+# The reasons are in docs/decisions/0017-portable-mathematics.md.
 
 set(stub_bytes 64)  # a multiple of the alignment of Lua's code, which therefore begins right behind the stubs
 set(fused_pattern "([0-9a-f]+):\t(fn?m(add|sub|la|ls))\t([^\n]*)")

@@ -1,6 +1,6 @@
 // Lends memory to a node for an entry that would kill it. A committed entry must do the same on every replica, so the
 // node cannot refuse it. But shared pages do not count against `ulimit -d`, and those of a file not even against
-// a cgroup, once they are written back (docs/decisions/0124-index-growth.md).
+// a cgroup, once they are written back (docs/decisions/0093-search.md).
 #pragma once
 
 #include <cstdint>

@@ -12,7 +12,7 @@
 
 // Read by jemalloc. Without the first, a thread that frees 8 MiB in a row gives them back to the
 // kernel itself, which holds up a turn for up to 20 ms after FLUSHALL. The second asks for huge
-// pages (docs/decisions/0030-huge-pages.md). Without the third, helper threads would get arenas of their
+// pages (docs/internals/profiles.md#huge-pages). Without the third, helper threads would get arenas of their
 // own, which take megabytes each and never give their addresses back.
 const char* malloc_conf = "oversize_threshold:0,thp:always,narenas:1";
 

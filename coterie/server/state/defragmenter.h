@@ -1,5 +1,5 @@
 // Walks over a State in short steps, moves its pieces out of thinly used pages, and gives back the room
-// that deletions have left in its containers (docs/decisions/0081-defragmentation.md).
+// that deletions have left in its containers (docs/decisions/0079-governor.md).
 //
 // It changes nothing that the state answers, and leaves alone what a copy or a reply shares. Like an
 // applied entry, a step invalidates all pointers and views into the state.

@@ -1,7 +1,7 @@
 // Changing a part of a stored value writes all of it again, and the old copy stays until the next snapshot.
 // No snapshot can be made within an entry. So if its disk could not take all values again, the leader begins
 // each entry with a limit, and every replica refuses the requests beyond it
-// (docs/decisions/0096-bounded-loads.md). What is counted is format.
+// (docs/decisions/0091-tiering.md). What is counted is format.
 #pragma once
 
 #include <cstdint>

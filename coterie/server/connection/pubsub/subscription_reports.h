@@ -9,7 +9,7 @@
 // every PUBLISH that begins after the confirmation takes it into account. If the cluster takes no
 // writes, or has no room for the names, the confirmation is sent anyway, and the change is counted
 // as soon as that is possible.
-// See docs/decisions/0039-replicated-subscriber-counts.md.
+// See docs/decisions/0020-questions-to-all-nodes.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // A node that is started empty and alone founds a cluster. If it is really a member that has lost its
 // disk, the other members keep dialling its address, and their notices (net/peers/notices.h) show a
-// seat for it. Such a notice is a claim. See docs/decisions/0126-claims.md.
+// seat for it. Such a notice is a claim. See docs/decisions/0006-bootstrap.md.
 //
 // One claim stops the node's service and changes nothing: it may come from the last member of a
 // cluster that was given up. Claims of a majority show that their cluster lives.

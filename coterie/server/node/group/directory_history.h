@@ -1,6 +1,6 @@
 // Notices a data directory that went back in time, as when a backup or a disk image is put in its
 // place. Such a replica has forgotten what it acknowledged and how it voted, so it must not vote or
-// count again (docs/decisions/0034-directories-that-went-back.md).
+// count again (docs/decisions/0010-given-up-replicas.md).
 //
 // Each start of a replica is a run with a number and a random nonce. In its Hello a node tells its
 // mark: its run, and the newest committed entry on its disk. Each peer keeps the newest mark in its

@@ -29,7 +29,7 @@ constexpr uint64_t writes_given_bytes_max = 4u << 20;
 constexpr Duration apply_time_a_turn = seconds(1);
 constexpr Duration full_link_look = milliseconds(5), waiting_entries_look = milliseconds(5);
 
-// Tells the node what indexes may make of an older entry, which nothing limits (docs/decisions/0124-index-growth.md).
+// Tells the node what indexes may make of an older entry, which nothing limits (docs/decisions/0093-search.md).
 class IndexGrowth final : public state::WriteWatcher {
  public:
   explicit IndexGrowth(const ReplicaCore& core) : core_(core) {}

@@ -31,7 +31,7 @@ void continue_indexing(StateData& state, const search::BuildRules& rules);
 void defer_outgrown_indexes(StateData& state);
 
 // While it exists, the indexes of a keyspace draw on the memory that a request may take
-// (docs/decisions/0124-index-growth.md). Below Feature::charged_indexing it does nothing.
+// (docs/decisions/0093-search.md). Below Feature::charged_indexing it does nothing.
 class IndexCharge {
  public:
   enum class Excess : uint8_t {

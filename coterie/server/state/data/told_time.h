@@ -1,6 +1,6 @@
 // What TIME tells: log time in microseconds, made to rise with each request that asks for it. This is a hybrid
 // logical clock (Kulkarni et al. 2014, "Logical Physical Clocks"). Programs make ids and orders of it,
-// and all requests of an entry have the same millisecond (docs/decisions/0100-rising-time.md).
+// and all requests of an entry have the same millisecond (docs/decisions/0013-log-time.md).
 #pragma once
 
 #include <compare>

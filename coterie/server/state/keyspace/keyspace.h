@@ -9,7 +9,7 @@
 // takes no revision. A hash is also expired when all its fields are (values/hash.h).
 //
 // The indexes of deadlines point only to records that the tables of the same keyspace hold. That keeps
-// their pointers valid in every copy (docs/decisions/0081-defragmentation.md).
+// their pointers valid in every copy (docs/decisions/0079-governor.md).
 //
 // Order of keys: slot, hash, key. It is the same on every node and is not disturbed by changes of
 // other keys, so a SCAN cursor is a place in it (scan_cursor.h).

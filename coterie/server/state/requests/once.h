@@ -16,7 +16,7 @@
 // forgotten. Also from level 5 on, a client whose replies take more than half of their room loses
 // its own before any other client does.
 //
-// From feature level 10 on, users share the table (docs/decisions/0069-shares-of-users.md): room for
+// From feature level 10 on, users share the table (docs/decisions/0048-limits-and-quotas.md): room for
 // replies and clients is taken from the user who has the most, and each user may retire some names
 // into buckets that others have filled.
 #pragma once
