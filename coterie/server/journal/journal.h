@@ -22,9 +22,9 @@ struct Segment {
   std::string name;
   uint32_t generation = 0;
   store::KeyId master = 0;
-  std::vector<Patch> held = {};        // they adjoin, and are durable only in the journal
-  std::vector<uint64_t> batches = {};  // which has each of them
-  bool is_written_back = false;        // at this moment
+  std::vector<Patch> held = {};        // adjoining appends that are durable only in the journal
+  std::vector<uint64_t> batches = {};  // for each of `held`, the number of its batch
+  bool is_written_back = false;        // a write-back is under way
   unsigned reads = 0;                  // under way
 
   uint64_t held_bytes() const { return held.empty() ? 0 : held.back().end() - held.front().offset; }
@@ -39,32 +39,32 @@ struct Append {
 
 class Journal {
  public:
-  // Both outlive it. If the disk fails, it stops the world.
+  // `world` and `syncs` outlive the journal. If the disk fails, the journal stops the world.
   Journal(world::World& world, SyncMeter& syncs) : world_(world), syncs_(syncs) {}
 
-  // From now on a file is made as soon as two syncs overlap. Its size follows that of a usual segment.
+  // Lets the journal create its file as soon as two syncs overlap. The file's size follows that of a usual segment.
   void allow(uint64_t segment_bytes);
   bool is_allowed() const { return file_bytes_ > 0; }
-  // It takes only appends to segments under this master key. A file with other bytes is removed.
+  // The journal takes only appends to segments under this master key, and removes a file of another key.
   void set_key(store::KeyId key);
-  void outdate() { is_outdated_ = true; }  // the present file is removed too
+  void outdate() { is_outdated_ = true; }  // removes the present file, as a new key does
   bool has_old_bytes() const {
     return phase_ != Phase::absent && (key_of_file_ != key_ || is_outdated_);
   }
   // Writes everything back and removes the file. Appends may follow.
   void close();
-  bool is_closed() const;  // or it cannot be, because the disk is full
+  bool is_closed() const;  // also true if a full disk prevents closing
 
   // As a write with Sync::yes. REQUIRES: the segment's last append has completed, and ends here
   void append(Append append);
-  void write_back(const std::shared_ptr<Segment>& segment);  // unless that is under way
-  void forget(const std::shared_ptr<Segment>& segment);      // its log does not need it any more
+  void write_back(const std::shared_ptr<Segment>& segment);  // does nothing during a write-back
+  void forget(const std::shared_ptr<Segment>& segment);      // the segment's log has dropped it
 
-  // After the last append of each turn. Returns when it wants the next.
+  // Call this after the last append of each turn. Returns the time at which the next turn is due.
   Instant end_turn();
 
  private:
-  // They follow each other in a circle.
+  // The life of the journal's file. After `removing` it is `absent` again.
   enum class Phase : uint8_t { absent, creating, open, draining, removing };
 
   bool may_share(const Append& append) const;
@@ -90,8 +90,8 @@ class Journal {
   bool is_outdated_ = false;
   bool closing_ = false;
   bool failed_ = false;
-  Instant quiet_at_ = Instant::never();  // then all is written back
-  Instant retry_at_{INT64_MIN};          // what has found the disk full
+  Instant quiet_at_ = Instant::never();  // when all held appends are written back
+  Instant retry_at_{INT64_MIN};          // when to repeat a step that found the disk full
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -33,12 +33,12 @@ struct Patch {
   uint64_t end() const { return offset + bytes.size() + zeros; }
 };
 
-// The parts of one write that applies them all. REQUIRES: each begins where the one before ends
+// The parts of one write that applies all patches. REQUIRES: each patch begins where the one before ends
 std::vector<Payload> parts_of(std::span<const Patch> patches);
 // A piece of a file, which begins at `offset`, as it is with these patches.
 Payload patched(Payload piece, uint64_t offset, std::span<const Patch> patches);
 
-// Tells a segment from all others that have had its name or its file.
+// A number that distinguishes a segment from all earlier ones with the same name or file.
 uint32_t generation_of(const store::SegmentHeader& header);
 
 struct Record {
@@ -64,7 +64,7 @@ class BatchEncoder {
   void add(std::string_view file, uint32_t generation, uint64_t offset,
            std::span<const Payload> parts);
   uint64_t size_bytes() const { return out_.size() + world::rest_of_sector(out_.size()); }
-  Payload take(const BatchHeader& header);  // whole sectors; once
+  Payload take(const BatchHeader& header);  // pads to whole sectors; call it only once
 
  private:
   PayloadBuilder out_{sector_bytes};
@@ -73,15 +73,15 @@ class BatchEncoder {
 // The batch at the front of any bytes, if there is a good one.
 std::optional<Batch> decode_batch(const Payload& bytes);
 
-// Both copies, up to ring_offset.
+// Both copies of the header, which fill the file up to ring_offset.
 Payload encode_journal_header(uint64_t secret, uint64_t file_bytes);
 
 struct JournalScan {
-  std::vector<Record> records;  // those that are still needed, the oldest first
-  std::string damage;           // why some may be missing; empty: none are
+  std::vector<Record> records;  // the records that are still needed, oldest first
+  std::string damage;           // why records may be missing; empty: none is
 };
 
-// Any bytes will do. Fault::invalid: they are of a format that this version does not know.
+// Accepts any bytes. Fault::invalid: the file has a format that this version does not know.
 Result<JournalScan> scan_journal(const Payload& file);
 
 }  // namespace coterie::journal

@@ -23,8 +23,8 @@ class JournaledDisk final : public world::Disk {
  public:
   explicit JournaledDisk(world::World& world) : world_(world), disk_(world.disk()) {}
 
-  // Once, before anything else. If there is a journal, loads see its records at once, and submissions wait
-  // until they are in their segments. Errors as read_journal().
+  // Call this once, first. If there is a journal, loads see its records at once, and submissions wait
+  // until the records are in their segments. Errors as read_journal().
   Result<void> open();
   Instant end_turn();  // as in Journal
 
@@ -73,22 +73,23 @@ class JournaledDisk final : public world::Disk {
   }
   Result<Payload> loaded(std::string_view name, uint64_t offset, Result<Payload> piece);
   void note_header(std::string_view name, std::string_view bytes);
-  std::shared_ptr<Segment> find(std::string_view name) const;  // null: it is no known segment
-  std::shared_ptr<Segment> forget(std::string_view name);      // likewise
+  std::shared_ptr<Segment> find(
+      std::string_view name) const;                        // null: no known segment has this name
+  std::shared_ptr<Segment> forget(std::string_view name);  // null as for find()
   ReadDone with_held(std::string_view name, uint64_t offset, ReadDone done) const;
 
   world::World& world_;
   world::Disk& disk_;
   SyncMeter syncs_{world_};
   Journal journal_{world_, syncs_};
-  // Those whose headers have been loaded or written.
+  // The segments whose headers have been loaded or written.
   std::map<std::string, std::shared_ptr<Segment>, std::less<>> segments_;
-  std::optional<Redo> redo_;  // until it is carried out
+  std::optional<Redo> redo_;  // of the journal that open() found, until it is carried out
   std::optional<Instant> redo_again_at_;
   std::vector<std::function<void()>> deferred_;
 };
 
-// A world whose disk is a JournaledDisk. The other world outlives it.
+// A world whose disk is a JournaledDisk. The wrapped world outlives it.
 class JournaledWorld final : public world::World {
  public:
   explicit JournaledWorld(world::World& world) : world_(world), disk_(world) {}

@@ -1,5 +1,5 @@
-// What a start does with a journal that it finds. It writes the records into their segments, and then
-// removes the journal. All are written, even if they seem to be there: after a killed process or a failed
+// What a start does with a journal that it finds. The node writes the records into their segments, and then
+// removes the journal. All records are written, even if they seem to be there: after a killed process or a failed
 // sync, what can be read need not be on the disk.
 #pragma once
 
@@ -19,11 +19,11 @@ struct Redo {
   std::string damage;
 };
 
-// Changes nothing; before the first turn. None: the directory has no file of a journal.
+// Call this before the first turn. It changes no file. None: the directory has no file of a journal.
 // Fault::invalid: another format. Fault::io: the journal cannot be read at all.
 Result<std::optional<Redo>> read_journal(world::Disk& disk);
 
-// No log may write before this is done. It may be repeated after a failure or a crash.
+// Writes the patches and removes the journal. No log may write until then. It may be repeated after a failure or a crash.
 void carry_out(world::Disk& disk, const Redo& redo, world::Disk::Done done);
 
 }  // namespace coterie::journal

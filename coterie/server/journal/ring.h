@@ -13,7 +13,7 @@ namespace coterie::journal {
 
 std::vector<store::Step> creation_of_journal(world::Disk& disk, uint64_t secret,
                                              uint64_t file_bytes);
-// Of whatever files it has, for good.
+// The steps that durably remove whichever files of a journal exist.
 std::vector<store::Step> removal_of_journal(world::Disk& disk);
 
 class Ring {
@@ -24,13 +24,13 @@ class Ring {
   uint64_t first_needed() const { return first_needed_; }
   // One sector is kept for an empty batch with a higher `first_needed`, which frees at least as much.
   bool has_room(uint64_t batch_bytes) const;
-  // Half of the ring has been written since this batch. REQUIRES: it is still needed
+  // Half of the ring has been written since this batch. REQUIRES: number >= first_needed()
   bool is_old(uint64_t number) const {
     return head_ - starts_[number - first_needed_] > bytes_ / 2;
   }
 
-  // Returns what is to be written. It must be durable before the next call.
-  // REQUIRES: it has room, and first_needed() <= first_needed <= next_number()
+  // Returns the bytes of the batch and their place. The caller must make them durable before the next call.
+  // REQUIRES: has_room() for the batch, and first_needed() <= first_needed <= next_number()
   Patch append(BatchEncoder& batch, uint64_t first_needed);
 
  private:

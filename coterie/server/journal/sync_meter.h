@@ -14,7 +14,7 @@ class SyncMeter {
  public:
   explicit SyncMeter(const world::World& world) : world_(world) {}
 
-  // The result is small enough to need no allocation. REQUIRES: done
+  // Wraps `done` in a callback that is small enough to need no allocation. REQUIRES: `done` is not empty
   world::Disk::Done measured(world::Disk::Done done) {
     auto free = std::ranges::find_if(slots_, [](const Slot& slot) { return !slot.done; });
     if (free == slots_.end()) free = slots_.emplace(free);

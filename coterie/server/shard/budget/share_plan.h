@@ -14,7 +14,7 @@ namespace coterie::shard {
 struct SurveyedGroup {
   state::BudgetReport report = {};
   bool answered = false;        // otherwise the report is the last that was heard
-  bool claim_is_known = false;  // it was made before any of the groups was asked
+  bool claim_is_known = false;  // the group's claim was made before any group was asked
 };
 
 struct Survey {
@@ -24,11 +24,11 @@ struct Survey {
   };
   std::map<GroupId, SurveyedGroup> groups = {};
   std::vector<Node> nodes = {};
-  bool lacks_groups = false;  // of some that own slots nothing has ever been heard
+  bool lacks_groups = false;  // some group with slots has never been heard
   bool counts_groups = true;  // the level has BudgetShares::groups_on_node
 };
 
-// For the groups that have answered, unless their shares would stay about the same.
+// New shares for the groups that have answered. A group whose shares would hardly change is left out.
 std::map<GroupId, state::BudgetShares> plan_shares(const Survey& survey);
 
 // When a group's leader should begin a survey, so that no writer has to wait for one.

@@ -2,7 +2,7 @@
 // report from every group, plans the shares, and writes those that have changed to the groups' logs.
 //
 // Any node may survey at any time, so neither the control group nor any other is needed for it. A node does
-// so for a request that is in doubt, and ahead of need for the groups that it leads.
+// so when a group cannot tell whether a request fits, and ahead of need for the groups that it leads.
 #pragma once
 
 #include <map>
@@ -25,7 +25,7 @@ class Surveyor {
   void survey(Instant deadline, uint64_t bytes, Done done) {
     waiting_for_next_.emplace(deadline, Waiter{bytes, std::move(done)});
   }
-  // Before and after the lanes have their turn. Both REQUIRE: groups.map()
+  // Call turn() before the lanes have their turn, and begin_if_due() after them. Both REQUIRE: groups.map()
   void turn(Instant now);
   void begin_if_due(Instant now);
   Instant next_deadline() const;
@@ -58,7 +58,7 @@ class Surveyor {
   Groups& groups_;
   const Duration patience_;
   Stage stage_ = Stage::idle;
-  unsigned readings_ = 0;  // of this survey
+  unsigned readings_ = 0;  // how often this survey has read the reports
   Instant stage_ends_at_ = Instant::never();
   std::vector<Done> waiting_;
   std::multimap<Instant, Waiter> waiting_for_next_;
@@ -69,7 +69,7 @@ class Surveyor {
   std::set<GroupId> called_, awaited_, answered_;
   std::map<GroupId, Led> led_;
   uint64_t map_version_ = 0;  // of the last survey
-  Instant ended_at_ = {};     // likewise
+  Instant ended_at_ = {};     // when the last survey ended
   Instant watch_at_ = {};
   bool watch_is_owed_ = false;
   Instant due_at_ = Instant::never();

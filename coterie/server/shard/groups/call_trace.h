@@ -1,6 +1,6 @@
 // Statistics, the slow log, MONITOR and ACL LOG belong to the node of the client, but in a sharded cluster
 // another node may execute the command. There a CallTracer notes what an observer is told, and the
-// client's node replays that to its own.
+// client's node replays that trace to its own observer.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ struct TracedCall {
   Kind kind = Kind::executed;
   uint16_t command = 0;
   uint8_t db = 0;
-  uint8_t depth = 0;  // how many calls it stands in
+  uint8_t depth = 0;  // how many calls enclose this one
   Duration spent = {};
   std::string text = {};                // the start of its error, or what was logged
   std::vector<std::string> words = {};  // its arguments, if they are wanted; or who was denied what
@@ -27,7 +27,7 @@ struct TracedCall {
   static constexpr size_t wire_fields_min = 7;
 };
 
-// Of one command of a client.
+// The calls of one command of a client.
 struct CallTrace {
   NodeId node = {};  // both as in state::RequestOrigin
   uint64_t number = 0;
@@ -43,7 +43,7 @@ class CallTracer final : public state::Observer {
   CallTracer(std::function<Instant()> clock, const state::Activity& activity)
       : clock_(std::move(clock)), activity_(activity) {}
 
-  // Whether it notes the requests in the log, and not only reads.
+  // Whether the tracer notes the requests in the log, and not only reads.
   void trace_log(bool on) { all_nodes = on; }
   // As Observer::wants_words_from.
   void keep_words_from(Duration spent) { words_from_ = spent; }
@@ -54,7 +54,7 @@ class CallTracer final : public state::Observer {
   void end(state::ObservedCall& call, std::string_view reply) override;
   void suspend(state::ObservedCall& call) override {
     end(call, {});
-  }  // only its first slice counts
+  }  // only the first slice of a call is traced
   void resume(state::ObservedCall& /*call*/) override {}
   void refused(const state::CommandDefinition& command, std::string_view error) override;
   void denied(const state::DeniedRequest& denial) override;

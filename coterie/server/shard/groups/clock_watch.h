@@ -1,6 +1,6 @@
 // Asks for a reset of log time when a group that this node leads has stayed ahead of the clocks
-// (server/state/time_reset.h). It goes through the control group, because all groups must be reset together.
-// It also passes such a request on to the data groups that this node leads.
+// (server/state/time_reset.h). The request goes through the control group, because all groups must be reset together.
+// The watch also passes such a request on to the data groups that this node leads.
 #pragma once
 
 #include <cstdint>
@@ -19,8 +19,8 @@ class ClockWatch {
  public:
   static constexpr Duration usual_patience = seconds(5);
 
-  // In every turn. A leader has at least one in each second while its log time is ahead.
   using SendCatalog = std::function<void(GroupId)>;
+  // Call this in every turn. A leader whose log time is ahead has a turn at least every second.
   void look(Groups& groups, const SendCatalog& send_catalog);
   // As NodeView::clock_step_known_at().
   Instant step_known_at(Now now) const;
@@ -30,7 +30,7 @@ class ClockWatch {
 
   std::map<GroupId, uint64_t>
       known_resets_;                  // TimeResets::asked, as each group was last seen to have it
-  int64_t wall_lead_ms_ = INT64_MIN;  // over the monotonic clock, in the last turn
+  int64_t wall_lead_ms_ = INT64_MIN;  // wall clock minus monotonic clock, last turn
   Instant step_known_at_{0};
   Instant look_at_{INT64_MIN};
   std::optional<Instant> ahead_since_;

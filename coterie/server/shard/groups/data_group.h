@@ -1,5 +1,5 @@
 // This node's part in a data group, with the service through which the links of all nodes reach it. The
-// shard map says who its members are and who should lead it. It knows them only by their ids, since the
+// shard map says who the members are and who should lead. The group knows its members only by their ids, since the
 // control group stores their addresses.
 #pragma once
 
@@ -15,29 +15,29 @@
 
 namespace coterie::shard {
 
-// What all data groups of a node share. Everything that it refers to outlives them.
+// What all data groups of a node share. All these objects outlive the groups.
 struct GroupHost {
   world::World& world;
   Transport& transport;
   const node::ControlGroup& control;
   node::ClientSink& clients;
-  GroupLink::Answers& answers;  // to the calls below
+  GroupLink::Answers& answers;  // gets the answers to read_for() and save_for()
   NodeBeats& beats;
 };
 
 class DataGroup final : private node::ClientSink, private node::Tickets, public node::Group {
  public:
-  // `files` outlive it. `record`: nullptr if no map is known that has one.
+  // `files` outlives the group. `record`: nullptr if no known map has a record of the group.
   static Result<std::unique_ptr<DataGroup>> start(const GroupHost& host, GroupId id,
                                                   GroupFiles& files,
                                                   const state::GroupRecord* record);
 
-  void follow(const state::GroupRecord& record);  // tells it where to look for its peers
+  void follow(const state::GroupRecord& record);  // takes the group's peers from the record
   void set_memory_ceiling(uint64_t bytes);
   void set_parameters(const node::NodeParameters& parameters) override;
   void on_link(NodeId peer, world::LinkChange change) override;
   void on_slow_link(NodeId node, WallTime delivered_up_to) override;
-  void on_peer_busy(NodeId peer);  // which has said so only to the control group
+  void on_peer_busy(NodeId peer);  // the peer tells only the control group that it is busy
 
   GroupService& service() { return service_; }
   bool serves() const { return touched_ ? service_.serves() : served_; }
@@ -47,25 +47,25 @@ class DataGroup final : private node::ClientSink, private node::Tickets, public 
 
   bool can_read(uint64_t catalog) const;  // as in GroupRead
   bool publishes_misses() const;          // REQUIRES: can_read()
-  // It has lately had all that was committed, so a linearizable read will not wait long.
+  // This replica has lately had all that was committed, so a linearizable read will not wait long.
   bool keeps_up(Instant now) const;
   // From this replica's state, as in the control group. REQUIRES: can_read()
   void read_for(CallId call, const GroupRead& read, bool stale, bool no_touch);
-  // As Group::save. False: it has nothing to save yet.
+  // As Group::save. False: the replica has nothing to save yet.
   bool save_for(CallId call);
   void follow_own_session(SessionId session);  // as in GroupService
   void cancel_read(CallId call);
-  // Before it is deleted. Its reads are refused as `moved`.
+  // Call this before the group is deleted. It refuses the waiting reads as `moved`.
   void send_callers_away();
 
-  // Most groups have nothing to do in most turns. So whoever changes one must touch() it first.
+  // Most groups have nothing to do in most turns. So whoever changes a group must touch() it first.
   void touch() {
     if (!std::exchange(touched_, true)) hear_beats();
   }
   void hear_beats();  // as GroupRest::hear_peers
   void end_turn(Instant now);
   Instant next_deadline() const;
-  // One that waits for room has nothing to lose, and cannot close its log.
+  // A replica that waits for disk space has nothing to lose, and cannot close its log.
   bool has_ended() const override { return Group::has_ended() || files_.waits_for_space(); }
 
  private:
@@ -78,7 +78,7 @@ class DataGroup final : private node::ClientSink, private node::Tickets, public 
   DataGroup(const GroupHost& host, GroupId id, GroupFiles& files, const state::GroupRecord* record);
 
   void on_reply(node::Ticket ticket, Reply reply) override;
-  void on_published(const Payload&, const Payload&) override {}  // the service has seen it
+  void on_published(const Payload&, const Payload&) override {}  // the service passes messages on
   state::Activity* key_activity() override { return &service_.activity(); }
   state::LongScripts* long_scripts() override { return host_.clients.long_scripts(); }
   state::Observer* observer() override { return &service_.observer(); }
@@ -91,9 +91,9 @@ class DataGroup final : private node::ClientSink, private node::Tickets, public 
   GroupFiles& files_;
   GroupService service_;
   GroupRest rest_;
-  std::map<node::Ticket, LocalCall> local_reads_;  // both rise
+  std::map<node::Ticket, LocalCall> local_reads_;  // tickets and calls are in the same order
   bool touched_ = false;
-  // As of its last turn, so that a walk over all groups reads little of an idle one.
+  // Cached in the group's last turn, so that a walk over all groups reads little of an idle group.
   bool served_ = false;
   bool rested_ = false;
   uint64_t read_activity_ = 0;

@@ -1,6 +1,6 @@
 // The files of one data group. They lie in the node's data directory, with a prefix such as `g7-`.
 //
-// Deleting them takes many operations of the disk. The first makes the file `g7-removed`, and a start that
+// Deleting the files takes many operations of the disk. The first makes the file `g7-removed`, and a start that
 // finds this file finishes the deletion. So what is left of a replica never runs again.
 #pragma once
 
@@ -19,12 +19,12 @@
 namespace coterie::shard {
 
 using node::file_of_group;
-// The group, and the name without its prefix. None: it is no file of a data group.
+// The group, and the name without its prefix. None: the file belongs to no data group.
 std::optional<std::pair<GroupId, std::string>> parse_file_of_group(std::string_view file);
 
 class GroupFiles final : public world::Disk {
  public:
-  // `found`: those at the start of the process, without the prefix. `world` outlives this object, which
+  // `found`: the group's files at the start of the process, without the prefix. `world` outlives this object, which
   // must not be destroyed before are_deleted() unless the process ends.
   GroupFiles(world::World& world, GroupId group, std::vector<world::FileInfo> found);
 
@@ -32,14 +32,14 @@ class GroupFiles final : public world::Disk {
   GroupFiles(world::World& world, GroupId group);
 
   // A replica that is not enrolled yet would end the process if the disk is full, and the other groups
-  // with it. So until then, what finds no room is tried again and again, and the replica waits for it.
+  // with it. So until then, an operation that finds no room is retried for ever, and the replica waits.
   void set_joining(bool joining) { joining_ = joining; }
   bool waits_for_space() const { return !retries_.empty(); }
   // Whether operations have completed since the last take_news().
   bool has_news() const { return has_news_; }
   bool take_news() { return std::exchange(has_news_, false); }
 
-  // No completion reaches the replica any more.
+  // Starts to delete the files. From now on no completion reaches the replica.
   void begin_deletion();
   bool are_being_deleted() const { return closed_; }
   bool are_deleted() const { return deleted_; }
@@ -84,10 +84,10 @@ class GroupFiles final : public world::Disk {
   const std::string prefix_;
   std::vector<world::FileInfo> found_;
   const bool is_offline_ = false;
-  std::set<std::string> files_;  // all that may exist, with the prefix
+  std::set<std::string> files_;  // every file that may exist, with the prefix
   uint64_t under_way_ = 0;
   std::vector<std::function<void()>> retries_;
-  Instant retry_at_ = Instant::never();  // those, or the deletion
+  Instant retry_at_ = Instant::never();  // for `retries_`, or for the deletion
   bool joining_ = true;
   bool has_warned_ = false;
   bool has_news_ = false;

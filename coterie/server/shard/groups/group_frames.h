@@ -24,8 +24,8 @@ bool is_busy_sign(const Payload& frame);
 
 // --- Messages. They may be lost, repeated and reordered.
 
-// A stream connects the link of one node with the service of one leader. Each end gives it a name, so
-// neither takes an earlier stream for this one.
+// A stream connects the link of one node with the service of one leader. Each end names the stream, so
+// neither mistakes an earlier stream for this one.
 struct StreamName {
   uint64_t run = 0;  // a random number of the link, or the leader's term; 0: not named yet
   uint64_t number = 0;
@@ -40,7 +40,7 @@ struct Piece {
 };
 struct Segment {
   uint64_t received = 0;  // so many pieces have arrived from the other side
-  bool missing = false;   // and later ones, which were dropped
+  bool missing = false;   // later pieces have arrived too, and were dropped
   uint64_t first = 0;     // the number of the first of `pieces`
   std::vector<Piece> pieces = {};
 };
@@ -59,11 +59,11 @@ struct ToLink {
 // The sender does not serve this stream.
 struct StreamRefused {
   StreamName link = {};
-  NodeId leader = {};  // 0: it knows none
+  NodeId leader = {};  // 0: the sender knows no leader
 };
 // The leader answers with its GroupStatus.
 struct WhoLeads {};
-// From the node that should lead the group, when it is fit to.
+// Sent by the node that should lead the group, once that node is fit to lead.
 struct WantsToLead {};
 // See Groups::send.
 struct TopicMessage {
@@ -94,7 +94,7 @@ struct ReadReply {
   uint64_t number = 0;
   Reply reply = {};
 };
-// A stale read for any replica, from a link that reaches no leader. One that cannot serve it is silent.
+// A stale read for any replica, from a link that reaches no leader. A replica that cannot serve it stays silent.
 struct FollowerRead {
   uint64_t run = 0;  // of the link
   RemoteRead read = {};
@@ -111,12 +111,12 @@ using GroupMessage =
 
 // --- What a link sends through its stream.
 
-// The first request.
+// The first request of a stream.
 struct Attach {
   ReplicaId replica = {};              // by which the link opens its sessions
   SessionId session = {};              // 0: none is open
   std::vector<uint64_t> awaited = {};  // Session::awaited()
-  Index told = {};                     // it has all Notices up to here; 0: it wants no earlier ones
+  Index told = {};  // the link has all Notices up to here; 0: it wants no old ones
 };
 struct Blocks {
   uint64_t pass = 0;  // both as in node::Forward
@@ -125,7 +125,7 @@ struct Blocks {
 struct CancelRead {
   uint64_t number = 0;
 };
-// What the node's clients need to know, besides their replies. It holds until the next one.
+// What the node's clients need to know, besides their replies. The message holds until the next Interests.
 struct Interests {
   bool accesses = false;              // for CLIENT TRACKING
   Duration words_from = {INT64_MAX};  // state::Observer::wants_words_from
@@ -137,16 +137,16 @@ using LinkRequests = std::vector<LinkRequest>;
 
 // --- What the leader sends back, in the order in which it has happened.
 
-// Of one of Attach::awaited. Empty: the request waits in the state.
+// The reply to a request in Attach::awaited. Empty: the request waits in the state.
 struct KeptReply {
   uint64_t number = 0;
   Reply reply = {};
 };
-// Follows the kept replies.
+// Ends the answer to an Attach, after the last KeptReply.
 struct Attached {
   std::optional<uint64_t> last_applied = {};  // none: the session is closed
   Index applied = {};
-  bool lacks_messages = false;  // there may be some after Attach::told that were not repeated
+  bool lacks_messages = false;  // there may be messages after Attach::told that were not repeated
 
   static constexpr size_t wire_fields_min = 2;
 };
@@ -165,7 +165,7 @@ struct GapRefused {
 };
 // What one entry has to say to the clients of all nodes. Without messages: the link has all up to here.
 struct Notices {
-  Index index = {};  // 0: reads have caused them
+  Index index = {};  // 0: reads have caused these notices
   std::vector<state::Published> published = {};
   std::vector<state::MessageMark> follows = {};  // see message_order.h
   uint64_t users = 0;    // the version of the group's catalog, if that has users
@@ -176,14 +176,14 @@ struct Notices {
 // A request of the link: RemoteRead::number, or a number of its session (state::routed_position_shift).
 struct RequestName {
   bool is_read = false;
-  uint64_t number = 0;  // 0: it is none of this link's
+  uint64_t number = 0;  // 0: the request is not from this link
 };
 struct Access {
   state::KeyAccess::Kind kind = state::KeyAccess::Kind::read;
   RequestName by = {};
   std::string key = {};
 };
-// What has been executed since the last one. Traces and accesses precede the replies.
+// What has been executed since the previous Executed. Traces and accesses precede the replies.
 struct Executed {
   struct Trace {
     RequestName of = {};
@@ -216,7 +216,7 @@ struct OwnReplies {
 class Transport {
  public:
   virtual void post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) = 0;
-  // Between a link and a service of this node. Nothing is lost on that way, so these need neither an
+  // Between a link and a service of this node. Nothing is lost on that way, so these messages need neither an
   // encoding nor a stream. They keep their order with what is posted.
   virtual void hand_over(GroupId group, ClusterId identity, ToService stream,
                          LinkRequests requests) = 0;

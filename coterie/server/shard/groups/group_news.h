@@ -12,13 +12,13 @@ namespace coterie::shard {
 
 class GroupNews {
  public:
-  // All outlive it.
+  // The arguments outlive this object.
   GroupNews(Groups& groups, const GroupLinks& links, MessageOrder& messages)
       : groups_(groups), links_(links), messages_(messages) {}
 
   void compare_revisions();     // about ten times a second
-  void send_to(GroupId group);  // before each write, whose entry the news then share
-  void release_messages();      // those that have waited for the control group; in each turn
+  void send_to(GroupId group);  // call before each write, so that the news share its entry
+  void release_messages();      // call in each turn, for messages that await the control group
 
  private:
   Groups& groups_;

@@ -1,7 +1,7 @@
 // Decides when a replica of a data group rests (docs/decisions/0107-resting-groups.md).
 //
-// A replica that has had no entry for an election timeout claims so in its node's beats. It rests while
-// the leader and a majority claim the same, and all other members are gone. Whether it rests or not, the
+// A replica that has had no entry for an election timeout claims so in its node's beats. The replica rests while
+// the leader and a majority claim the same, and all other members are gone. In any case, the
 // claims of its peers take the place of their heartbeats, their Hellos and its own read probes.
 #pragma once
 
@@ -22,7 +22,7 @@ class GroupRest {
     std::function<Payload()> status;                       // for IdleClaim::status
   };
 
-  // `beats` and `peers` outlive it.
+  // `beats` and `peers` outlive this object.
   GroupRest(NodeBeats& beats, node::PeerTable& peers, GroupId group, Duration election_timeout,
             Owner owner);
   ~GroupRest() { beats_.withdraw(group_); }
@@ -30,9 +30,9 @@ class GroupRest {
   GroupRest& operator=(const GroupRest&) = delete;
 
   void on_hello(const node::Hello& hello) { hellos_[hello.node] = node::digest_of_news(hello); }
-  // Tells the replica what the beats have shown. Before it gets any input, and a few times a second.
+  // Tells the replica what the beats have shown. Call this before the replica gets any input, and a few times a second.
   void hear_peers(node::Replica& replica, ClusterId identity);
-  // After each turn of the replica. `settled`: the group has no work of its own. True: it rests.
+  // Call this after each turn of the replica. `settled`: the group has no work of its own. True: the replica rests.
   bool end_turn(node::Replica& replica, ClusterId identity, bool settled, Instant now);
 
  private:
@@ -46,7 +46,7 @@ class GroupRest {
   const GroupId group_;
   const Duration election_timeout_;
   const Owner owner_;
-  std::map<NodeId, uint64_t> hellos_;  // their digests
+  std::map<NodeId, uint64_t> hellos_;  // the digest of each peer's last Hello
   uint64_t own_hello_ = 0;
   Instant check_hello_at_;
   Index last_index_;

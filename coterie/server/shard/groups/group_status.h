@@ -26,11 +26,11 @@ struct HeardStatus {
 
 class GroupStatuses {
  public:
-  // Of a data group. nullptr: no leader of it has been heard yet. Valid within the turn.
+  // The last status of a data group, valid within the turn. nullptr: no leader of the group has been heard yet.
   virtual const HeardStatus* status_of(GroupId group) const = 0;
   // The data groups of which this node has a replica, in ascending order.
   virtual std::vector<GroupId> held_here() const = 0;
-  // Of this node's replica, also of the control group. None: it has no such replica.
+  // The status of this node's replica of any group. None: the node has no such replica.
   virtual std::optional<node::NodeStatus> replica_status(GroupId group) const = 0;
 
  protected:
@@ -38,7 +38,7 @@ class GroupStatuses {
 };
 
 // An equal part of a node's ceiling, after a little has been set aside for the control group.
-// REQUIRES: replicas > 0, which counts those of data groups
+// REQUIRES: replicas > 0. It counts only the replicas of data groups
 constexpr uint64_t ceiling_of_data_group(uint64_t ceiling, uint64_t replicas) {
   return (ceiling - ceiling / 32) / replicas;
 }

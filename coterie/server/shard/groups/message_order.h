@@ -2,13 +2,13 @@
 // Stephenson 1991, "Lightweight causal and atomic group multicast").
 //
 // A node receives the messages of an entry before its replies. With its next write to another group it
-// names that entry (state::Heard), and that group's next messages carry the name. Every node holds them
-// back until it has delivered the named ones. So whatever is published through one node keeps its order.
+// names that entry (state::Heard), and that group's next messages carry the name. Every node holds such messages
+// back until it has delivered those of the named entry. So whatever is published through one node keeps its order.
 //
 // A message waits only for so long, because the group that it waits for may be down.
 //
-// It also waits until this node knows the users as its group did, since a subscriber may have lost its
-// permission. If that takes too long, it is dropped. Either is a gap (node::ClientSink::on_gap).
+// A message also waits until this node knows the users as its group did, since a subscriber may have lost its
+// permission. If that takes too long, the message is dropped. Both timeouts count as a gap (node::ClientSink::on_gap).
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ class MessageOrder {
  public:
   static constexpr uint64_t held_bytes_max = 32u << 20;  // beyond that, messages do not wait
 
-  // `clients` outlives it.
+  // `clients` outlives this object.
   MessageOrder(node::ClientSink& clients, Duration patience)
       : clients_(clients), patience_(patience) {}
 
@@ -35,7 +35,7 @@ class MessageOrder {
   // No more messages up to this index will come from the group.
   void advance(GroupId group, Index index) { sources_[group].received = index; }
   void know_users(uint64_t catalog) { users_ = catalog; }
-  // It has left the map, or has gone back in time. `has_all`: no message of it can be missing here.
+  // The group has left the map, or has gone back in time. `has_all`: none of its messages can be missing here.
   void forget(GroupId group, bool has_all);
   bool holds_any() const { return held_bytes_ > 0; }
   void turn(Instant now);  // delivers what need not wait any longer
@@ -52,9 +52,9 @@ class MessageOrder {
   };
   struct Source {
     Index received;
-    Index newest;          // with messages
-    uint64_t arrival = 0;  // of those, as `arrivals_` counts
-    uint64_t told = 0;     // it has heard of the arrivals up to this one
+    Index newest;          // the last entry that had messages
+    uint64_t arrival = 0;  // the value of `arrivals_` when `newest` arrived
+    uint64_t told = 0;     // the group has been told of the arrivals up to this one
     std::deque<Held> held;
   };
 

@@ -53,22 +53,22 @@ class NodeBeats {
   // What the newest complete beat of a peer has shown. Times are by this node's clocks.
   struct Contact {
     Now heard_at = {};
-    WallTime wall = {};                     // the peer's, at that time
-    Instant answered_at = {INT64_MIN / 2};  // when it last named a newer beat of this node
-    std::optional<Now> holds_after = {};    // its claims were all true at some later time
-    bool link_broke = false;                // since that beat
+    WallTime wall = {};                     // the peer's clock, at `heard_at`
+    Instant answered_at = {INT64_MIN / 2};  // when the peer last named a newer beat of this node
+    std::optional<Now> holds_after = {};    // the peer's claims were all true at some later time
+    bool link_broke = false;                // since `heard_at`
     bool is_partner = false;                // the two nodes share a group
-    bool in_touch = false;                  // it is a partner, and beats get through both ways
+    bool in_touch = false;  // the peer is a partner, and beats get through both ways
   };
   using Claims = std::map<NodeId, IdleClaim>;
   struct Options {
     Duration interval;     // between beats for partners
-    Duration silence_max;  // of one that is in touch
+    Duration silence_max;  // the longest silence of a peer that is in touch
   };
 
   explicit NodeBeats(const Options& options) : options_(options) {}
 
-  // Until then it neither sends nor takes beats. REQUIRES: run != 0
+  // No beat is sent or taken before this call. REQUIRES: run != 0
   void start(uint64_t run) { run_ = run; }
   bool has_started() const { return run_ != 0; }
   void set_peers(const std::vector<NodeId>& peers, const std::set<NodeId>& partners);
@@ -82,7 +82,7 @@ class NodeBeats {
   void on_beat(NodeId from, Beat&& beat, Now now,
                const std::function<void(GroupId)>& before_change);
   void on_link_broken(NodeId peer);
-  // Brings Contact::in_touch up to date. True: that or Contact::is_partner has changed for some peer.
+  // Brings Contact::in_touch up to date. True: that flag or Contact::is_partner has changed for some peer.
   bool check_contacts(Instant now);
   // A beat may be a little early or late, so that it can share the turn and frame of other messages.
   std::vector<std::pair<NodeId, Beat>> take_due(Now now);
@@ -98,19 +98,19 @@ class NodeBeats {
   struct Peer {
     Contact contact;
     bool is_listed = false;
-    // Of its beats.
+    // The peer's beats.
     uint64_t run = 0;
     uint64_t newest = 0;
-    uint64_t complete = 0;  // its table is known as of this one
-    // Of this node's beats.
+    uint64_t complete = 0;  // the peer's table is known as of this number
+    // This node's beats.
     uint64_t answered = 0;
-    uint64_t told = 0;  // the changes up to this one were sent
+    uint64_t told = 0;  // the changes up to this number were sent
     uint64_t repeated_in = 0;
     Instant sent_at{INT64_MIN / 2};
   };
   struct OwnClaim {
     IdleClaim claim;
-    uint64_t beat = 0;  // the first that asserts it
+    uint64_t beat = 0;  // the number of the first one that asserts the claim
   };
 
   void meet_new_run(NodeId node, uint64_t run, const std::function<void(GroupId)>& before_change);
@@ -120,7 +120,7 @@ class NodeBeats {
   uint64_t run_ = 0;
   uint64_t number_ = 0;
   std::deque<Now> sent_at_;          // of the last beats, the newest first
-  std::map<GroupId, OwnClaim> own_;  // with those that were withdrawn
+  std::map<GroupId, OwnClaim> own_;  // including withdrawn claims
   uint64_t changed_in_ = 0;          // the highest OwnClaim::beat
   std::map<NodeId, Peer> peers_;
   std::map<GroupId, Claims> heard_;

@@ -12,7 +12,7 @@ class Outages {
   // A group is down when it has had no leader for `patience`.
   explicit Outages(Duration patience) : patience_(patience) {}
 
-  // Due in every turn, and cheap in most. REQUIRES: groups.map() != nullptr
+  // Call this in every turn; most calls do nothing. REQUIRES: groups.map() != nullptr
   void observe(const Groups& groups, Instant now);
   bool is_down(GroupId group) const;
 

@@ -1,5 +1,5 @@
 // A distant follower applies an entry a round trip before the leader's replies arrive
-// (docs/decisions/0110-early-commits.md). This collects what its node's link can take from it. The leader's
+// (docs/decisions/0110-early-commits.md). This class collects the replies of such an entry for the node's link. The leader's
 // stream still has everything, so the link takes each reply from whichever comes first.
 #pragma once
 
@@ -16,7 +16,7 @@ class OwnReplyCollector {
  public:
   void follow(SessionId session, const state::State& state);  // 0: none
   void add_trace(CallTrace&& trace) { traces_.push_back(std::move(trace)); }
-  // After each entry, and after its traces. None: it has done nothing for the session.
+  // Call this after each entry, and after its traces. None: the entry has done nothing for the session.
   std::optional<OwnReplies> applied(const state::State& state, const state::ApplyEffects& effects);
 
  private:

@@ -1,4 +1,4 @@
-// WAIT and WAITAOF. A connection's writes may be in any group, so the reply is the
+// Serves WAIT and WAITAOF. A connection's writes may be in any group, so the reply is the
 // lowest count of all groups. The leader of a data group stands for "this node": it is asked again and
 // again which replicas have what it had applied at the first question (node/replica/peer_progress.h).
 // For the control group, this node asks its own replica.
@@ -15,17 +15,17 @@ namespace coterie::shard {
 
 class ReplicaWaits {
  public:
-  ReplicaWaits(NodeGroups& groups, node::ControlGroup& control);  // both outlive it
+  ReplicaWaits(NodeGroups& groups, node::ControlGroup& control);  // both outlive this object
 
-  // As in node::Durability. Of data groups, the first tells only what holds for every acknowledged write.
+  // As in node::Durability. For data groups, count() tells only what holds for every acknowledged write.
   Reply count(bool synced) const;
   node::Ticket await(const node::ReplicasWanted& wanted);
-  // False: it does not wait here.
+  // Both return false if the ticket does not wait here.
   bool cancel(node::Ticket ticket) { return waits_.erase(ticket) > 0; }
   bool unblock(node::Ticket ticket);
   size_t waiting() const { return waits_.size(); }
 
-  void take_answers(node::Group::Answers& answers);  // in each turn; appends them
+  void take_answers(node::Group::Answers& answers);  // call in each turn; appends to `answers`
   Instant next_deadline() const { return waits_.empty() ? Instant::never() : look_at_; }
 
  private:

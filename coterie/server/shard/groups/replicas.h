@@ -1,5 +1,5 @@
-// The replicas of data groups that one node holds. Those on its disk are opened at the start. A new one is
-// made when a fresh map wants it here. One is deleted only for a reason that no later map takes back: its
+// The replicas of data groups that one node holds. Those on its disk are opened at the start. A new replica is
+// made when a fresh map wants it here. A replica is deleted only for a reason that no later map takes back: its
 // group has committed its removal, the group has left the map, or the map names an identity that is
 // neither its own nor one that it replaces. A map that merely lists other nodes is no such reason, because
 // the replica may still be a voter.
@@ -18,31 +18,31 @@ namespace coterie::shard {
 
 class Replicas {
  public:
-  using All = boost::container::flat_map<GroupId, DataGroup*>;  // each turn looks at all
+  using All = boost::container::flat_map<GroupId, DataGroup*>;  // flat, since each turn visits all
 
-  // The replicas are added to `groups` and removed from it. It outlives this object.
+  // The replicas are added to `groups` and removed from it. `groups` outlives this object.
   Replicas(node::GroupMap& groups, const GroupHost& host) : groups_(groups), host_(host) {}
   ~Replicas();
   Replicas(const Replicas&) = delete;
   Replicas& operator=(const Replicas&) = delete;
 
-  // Before the first turn. `map` may be null.
+  // Call this before the first turn. `map` may be null.
   Result<void> open(const std::vector<world::FileInfo>& files, const state::ShardMap* map);
-  void follow(const state::ShardMap& map);  // after each change
+  void follow(const state::ShardMap& map);  // call after each change of the map
   // Makes and deletes replicas. `fresh`: the map is at most a moment old. `durable`: the last group
   // that a start would find in its map.
   void tend(const state::ShardMap& map, bool fresh, GroupId durable, Instant now);
 
   void on_frame(NodeId from, const node::Envelope& envelope, const Payload& frame,
                 const state::ShardMap* map);
-  const std::vector<GroupId>& end_turn(Instant now);  // returns those that had anything to do
+  const std::vector<GroupId>& end_turn(Instant now);  // returns the groups that had work
   Instant next_deadline() const;
 
   const All& all() const { return all_; }
   DataGroup* find(GroupId group) const;  // nullptr: there is none
   // Both are as of the last turn. While all replicas rest, none has applied an entry for a while.
   bool all_rest() const { return all_rest_; }
-  uint64_t read_activity() const { return read_activity_; }  // their sum
+  uint64_t read_activity() const { return read_activity_; }  // summed over the replicas
   bool deletes_files() const { return files_.size() > all_.size(); }
   bool empty() const { return files_.empty(); }
 

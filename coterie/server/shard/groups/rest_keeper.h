@@ -1,5 +1,5 @@
 // Sends and receives a node's beats (node_beats.h), and passes what they show on to its replicas and
-// links. A beat that changes nothing reaches no group. Instead all are brought up to date five times a
+// links. A beat that changes nothing reaches no group. Instead all groups are brought up to date five times a
 // second, which takes no turn of theirs.
 #pragma once
 
@@ -13,16 +13,16 @@ namespace coterie::shard {
 
 class RestKeeper {
  public:
-  // All outlive it.
+  // The arguments outlive this object.
   RestKeeper(world::World& world, const node::ControlGroup& control, NodeBeats& beats,
              const Replicas& replicas, const GroupLinks& links)
       : world_(world), control_(control), beats_(beats), replicas_(replicas), links_(links) {}
 
-  void follow(const state::ShardMap& map);  // after each change
+  void follow(const state::ShardMap& map);  // call after each change of the map
   void on_beat(NodeId from, const Payload& bytes);
-  // Before the turns of the groups.
+  // Call this before the turns of the groups.
   void begin_turn(Now now);
-  // After them, so that the claims are true. Returns when the next turn is due.
+  // Call this after the turns of the groups, so that the claims are true. Returns when the next turn is due.
   Instant end_turn(Now now);
 
  private:

@@ -17,10 +17,10 @@ namespace coterie::shard {
 
 class SlowSyncs {
  public:
-  // A slower disk counts as taking `sync_time_max`, so that one that hangs delays no error for ever.
+  // A slower disk counts as taking `sync_time_max`, so that a hung disk cannot delay an error for ever.
   explicit SlowSyncs(Duration sync_time_max) : sync_time_max_(sync_time_max) {}
 
-  // Several times a second, with the time of this node's recent syncs. Returns a message for all
+  // Call this several times a second, with the time of this node's recent syncs. Returns a message for all
   // nodes, including this one, if one is due.
   std::optional<Payload> observe(Duration own_sync, Instant now);
   void on_message(NodeId from, const Payload& message, Instant now);

@@ -23,17 +23,17 @@ class StreamEnd {
   // `patience`: after so long without an acknowledgement, pieces are sent again.
   explicit StreamEnd(Duration patience) : patience_(patience) {}
 
-  // The channel takes any amount, but its owner should wait for room.
+  // Accepts any number of bytes, but the caller should wait for has_room().
   void send(const Payload& message);
   bool has_room() const { return unacknowledged_bytes_ < window_bytes; }
   uint64_t unacknowledged_bytes() const { return unacknowledged_bytes_; }
-  void send_again();               // the link has been down
+  void send_again();               // call when the link has been down
   void link_is_slow(Instant now);  // pieces or their acknowledgement may still be on the way
   bool has_pieces_under_way() const { return sent_ > 0; }
 
   // The messages that the segment completes. None: the other end has broken the rules.
   std::optional<std::vector<Payload>> receive(Segment&& segment, Instant now);
-  // What to send now; due in each turn until there is none. `congested`: no pieces should be sent.
+  // The next segment to send. Call this in each turn until it returns none. `congested`: no pieces should be sent.
   std::optional<Segment> next_segment(Instant now, bool congested);
   Instant next_deadline() const;
 
@@ -42,15 +42,15 @@ class StreamEnd {
   bool may_send() const { return sent_ < pieces_.size() && sent_bytes_ < window_bytes; }
 
   const Duration patience_;
-  std::deque<Piece> pieces_;  // that are not acknowledged
+  std::deque<Piece> pieces_;  // the unacknowledged pieces
   uint64_t acknowledged_ = 0;
   uint64_t unacknowledged_bytes_ = 0;
-  size_t sent_ = 0;  // of pieces_, since the last time that it went back
+  size_t sent_ = 0;  // how many of `pieces_` were sent since the last go-back
   uint64_t sent_bytes_ = 0;
-  std::optional<uint64_t> went_back_to_;  // on the other end's word
+  std::optional<uint64_t> went_back_to_;  // the last go-back that the other end has asked for
   unsigned timeouts_ = 0;                 // in a row
   Instant resend_at_ = Instant::never();
-  Instant look_at_ = Instant::never();  // whether the congestion is over
+  Instant look_at_ = Instant::never();  // when to check whether the congestion is over
 
   uint64_t received_ = 0;
   uint64_t untold_bytes_ = 0;

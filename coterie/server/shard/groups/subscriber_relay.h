@@ -1,6 +1,6 @@
 // Any group may publish, so each needs the counts of all subscribers (state/data/subscriber_counts.h). The
 // relay takes the reports of this node's connections in place of the control group, and passes them on to
-// all groups. It keeps a copy, from which it tells everything again to a group that is new or has lost
+// all groups. The relay keeps a copy, which it sends again to a group that is new or has lost
 // the counts. In the data groups that this node leads, it drops the counts of nodes that are gone.
 #pragma once
 
@@ -20,7 +20,7 @@ namespace coterie::shard {
 
 class SubscriberRelay {
  public:
-  // Both outlive it.
+  // The arguments outlive the relay.
   SubscriberRelay(world::World& world, NodeGroups& groups) : world_(world), groups_(groups) {}
 
   // `args`: those of number::count_subscribers. The answer is state::relayed_session, and comes when
@@ -28,7 +28,7 @@ class SubscriberRelay {
   void report(node::Ticket ticket, std::span<const std::string_view> args);
 
   void turn(Instant now);
-  // Looks at intervals need no turn of their own, since a node has one every 100 ms.
+  // Periodic checks need no turn of their own, since a node has one every 100 ms.
   Instant next_deadline() const {
     return due_at_ == Instant{INT64_MIN} ? due_at_ : Instant::never();
   }
@@ -37,10 +37,10 @@ class SubscriberRelay {
  private:
   // What one group has of this node's counts.
   struct Copy {
-    bool begun = false;  // all reports have been sent to it
+    bool begun = false;  // the group has been sent all reports
     bool has_failed = false;
     SessionId session;
-    uint64_t calls = 0;  // that are under way
+    uint64_t calls = 0;  // calls to the group that are under way
     Instant next_try_at{INT64_MIN};
   };
 

@@ -1,5 +1,5 @@
 // The time that does not count against the limits of calls to groups: long work of this node or of a
-// peer, slow links and slow disks. It exchanges the signs of these with the other nodes, and passes them on
+// peer, slow links and slow disks. This class exchanges notices of such delays with the other nodes, and passes them on
 // to this node's replicas and links.
 #pragma once
 
@@ -13,7 +13,7 @@ namespace coterie::shard {
 
 class TimeExcuses {
  public:
-  // All outlive it.
+  // The arguments outlive this object.
   TimeExcuses(world::World& world, Groups& groups, node::ControlGroup& control,
               const Replicas& replicas, const GroupLinks& links)
       : world_(world), groups_(groups), control_(control), replicas_(replicas), links_(links) {}
@@ -27,7 +27,7 @@ class TimeExcuses {
   void on_peer_busy(NodeId peer);
   void on_writes_held(GroupLink& link, NodeId leader, Now now);
   void on_slow_link(NodeId peer);
-  void excuse_own_work(Now now);  // at both ends of each turn
+  void excuse_own_work(Now now);  // call at both ends of each turn
   Duration work_of_turn() const { return world_.long_work() - own_work_; }  // not excused yet
   void excuse_slow_syncs(Duration interval);  // once in each `interval`
 

@@ -11,26 +11,26 @@
 namespace coterie::shard {
 
 struct BatchLimits {
-  // A batch has no more, unless it is one slot.
+  // The most that a batch may have, unless it is a single slot.
   uint64_t keys = 16'384;
   uint64_t bytes = 16 << 20;
-  // Of one entry in the target's log, and of one turn. A round that takes no more is small.
+  // The work of one entry in the target's log, and of one turn. A round with no more work counts as small.
   size_t piece_work = 256 << 10;
-  bool with_tiering = false;  // what it can store does not count in BatchPlan::bytes
+  bool with_tiering = false;  // values that tiering can store do not count in BatchPlan::bytes
 };
 
 struct BatchPlan {
   GroupId from;
-  GroupId to;                           // in a step of a rule it may be the source
+  GroupId to;                           // may equal `from` in a step of a rule
   state::SlotSet slots = {};            // in which the keys arrive
   uint64_t bytes = 0;                   // that the keys take in memory
-  state::SharedPrefixRules rules = {};  // by which it was planned
+  state::SharedPrefixRules rules = {};  // the rules under which the batch was planned
   // Only for a step of a rule. Without `work` the step changes no rule, and only spreads them.
   std::optional<state::Rehash> rehash = {};
   std::optional<state::PrefixWork> work = {};
 };
 
-// The first of `slots` that keep the limits together.
+// Plans a batch of as many of the first `slots` as fit within the limits.
 BatchPlan plan_batch(GroupId from, GroupId to, const state::SlotSet& slots,
                      const state::Keyspace& keyspace, const BatchLimits& limits);
 
@@ -43,10 +43,10 @@ bool rules_go_first(const state::ShardMap& map);
 // prefix_work() under these rules
 GroupId source_of_rehash(const state::SharedPrefixRules& rules, const state::PrefixWork& work,
                          const state::ShardMap& map);
-// That step. `keyspace` is the source's, and has the rules.
+// Plans the next step of `work`. `keyspace` is the source's, and has the rules.
 BatchPlan plan_rehash(const state::Keyspace& keyspace, const state::PrefixWork& work,
                       const state::ShardMap& map, const BatchLimits& limits);
-// For a group that has missed steps, as after a recovery. REQUIRES: newest != nullptr
+// Plans a step that brings the newest rules to a group that has missed steps, as after a recovery. REQUIRES: newest != nullptr
 BatchPlan plan_spreading(GroupId group, const state::SharedPrefixRules& newest);
 
 }  // namespace coterie::shard

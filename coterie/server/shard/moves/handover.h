@@ -1,7 +1,7 @@
 // The transaction that ends a SlotBatch: what it locks, what it checks under the locks, and its steps.
 //
 // A step of a prefix rule takes in the control group and every group with slots, so all of these have the
-// same rules. It locks all of some names there, and a handover of slots locks one of them. So each group
+// same rules. In each group it locks a fixed set of names, of which a handover of slots locks one. So each group
 // applies the two kinds in the same order, while handovers seldom wait for each other (tests/models/rehash.pml).
 #pragma once
 

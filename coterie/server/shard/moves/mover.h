@@ -1,5 +1,5 @@
 // The Mover carries out ShardMap::moves for the groups that this node leads: one batch of slots at a time
-// for each of them (slot_batch.h), and for each target in turn. It keeps nothing that must last, since a
+// for each group (slot_batch.h), and for each target in turn. The Mover keeps nothing that must last, since a
 // new leader just begins another batch. It also cancels imports into these groups that were abandoned.
 // The steps of prefix rules are batches too (rule_watch.h).
 #pragma once
@@ -27,16 +27,17 @@ class Mover {
     Duration patience = seconds(1);              // as in RouterOptions
     BatchLimits limits = {};
   };
-  Mover(Groups& groups, Coordinator& coordinator, Options options);  // both outlive it
+  Mover(Groups& groups, Coordinator& coordinator,
+        Options options);  // both references outlive the Mover
   ~Mover();
 
   void turn();
   Instant next_deadline() const;
-  // Before the node stops, so that it leaves no slots locked: it is done when idle().
+  // Call this before the node stops, and wait for idle(), so that no slots stay locked.
   void stop() { stopping_ = true; }
   bool idle() const { return senders_.empty(); }
 
-  // Of the whole cluster: the moves that are under way, and those of the last minutes.
+  // The moves of the whole cluster that are under way, and those of the last minutes.
   std::vector<node::MoveReport> reports() const;
 
  private:
@@ -48,7 +49,8 @@ class Mover {
   struct Sender {
     SlotBatch::Source source;
     std::unique_ptr<SlotBatch> batch;
-    std::shared_ptr<const void> registration;  // of the batch. Null: its memory is needed
+    std::shared_ptr<const void>
+        registration;  // of the batch. Null: the node needs the batch's memory
     std::map<GroupId, Target> targets;
     GroupId last_target;
     uint64_t map_version = 0;  // that the batch was compared with

@@ -2,7 +2,7 @@
 // group, in rounds (state/sharding/name_sender.h). Keys may go to that group after a round that began
 // while they were locked.
 //
-// After its first round it lets the target keep names and publish (ShardState::keeps_names). For that it
+// After the first round the transfer lets the target keep names and publish (ShardState::keeps_names). For that it
 // waits a little until the target counts the subscribers of all nodes.
 #pragma once
 
@@ -18,7 +18,7 @@ namespace coterie::shard {
 
 class NameTransfer {
  public:
-  // `groups` outlives it.
+  // `groups` outlives the transfer.
   NameTransfer(Groups& groups, GroupId to, size_t piece_work)
       : groups_(groups), to_(to), piece_work_(piece_work) {}
   ~NameTransfer();
@@ -27,15 +27,17 @@ class NameTransfer {
 
   // Does nothing if the source keeps no names. REQUIRES: round_ended()
   void begin_round(const state::StateData& source);
-  void turn();  // due after replies, and at next_deadline()
+  void turn();  // call after replies, and at next_deadline()
   Instant next_deadline() const;
 
   // False: the target was recovered meanwhile, and may have lost earlier rounds.
   bool has_same_target() const { return identity_ == identity_of_target(); }
-  bool round_ended() const;  // the target has all of it
+  bool round_ended() const;  // the target has received the whole round
   uint64_t round_work() const { return sender_.round_work(); }
   Instant progress_at() const { return progress_at_; }
-  const std::string& error() const { return error_; }  // not empty: it is of no further use
+  const std::string& error() const {
+    return error_;
+  }  // not empty: the transfer has failed for good
 
  private:
   ClusterId identity_of_target() const;

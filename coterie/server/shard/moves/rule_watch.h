@@ -1,5 +1,5 @@
 // Tells the Mover of a node what is to be done about the prefix rules: the next step of a change, and which of
-// the groups that it leads have other rules than the control group. That happens only after a loss of data.
+// the groups that it leads have other rules than the control group. Rules differ only after a loss of data.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +14,9 @@ namespace coterie::shard {
 
 class RuleWatch {
  public:
-  explicit RuleWatch(const Groups& groups) : groups_(groups) {}  // it outlives this
+  explicit RuleWatch(const Groups& groups) : groups_(groups) {}  // `groups` outlives the watch
 
-  void turn(Instant now);  // before the others. REQUIRES: groups.map() != nullptr
+  void turn(Instant now);  // call first in each turn. REQUIRES: groups.map() != nullptr
 
   const std::optional<state::PrefixWork>& work() const { return work_; }
   bool is_idle() const { return !work_ && differing_.empty(); }
@@ -29,7 +29,7 @@ class RuleWatch {
  private:
   struct Difference {
     std::pair<uint64_t, uint64_t> versions;  // of the group and of the control group
-    bool lasts = false;  // so it is not just a step that one of them has yet to apply
+    bool lasts = false;  // the difference is more than a step that is still to be applied
   };
 
   void compare_rules(const state::StateData& control);

@@ -1,7 +1,7 @@
 // A SlotBatch moves some slots from a group that this node leads to another one. Or it takes a step of a prefix
 // rule, which moves some of the keys of some slots in the same way.
 //
-// It sends the keys in rounds (edits/slot_sender.h) while clients go on using them. When a round has
+// The batch sends the keys in rounds (edits/slot_sender.h) while clients go on using them. When a round has
 // become small, a transaction locks the slots, the last round is sent, and the slots change their owner.
 // The control group is the home of that transaction, because it is the one group that is never dropped.
 // Each round also sends the records of ONCE and FENCE (name_transfer.h).
@@ -31,14 +31,14 @@ namespace coterie::shard {
 
 class SlotBatch {
  public:
-  // What the batches of one source share. It outlives them.
+  // What the batches of one source share. A Source outlives its batches.
   struct Source {
     BytePace pace;  // keeps ShardMap::move_bytes_per_second
     uint64_t last_import = 0;
-    // By target: that of the last batch, if it has succeeded. The next one sends only the differences.
+    // By target, the transfer of the last successful batch. The next batch sends only the differences.
     std::map<GroupId, std::unique_ptr<NameTransfer>> names = {};
   };
-  // `patience`: for how long it keeps or awaits the locks while nothing happens.
+  // `patience`: for how long the batch keeps or awaits the locks while nothing happens.
   SlotBatch(Groups& groups, Coordinator& coordinator, Source& source, const BatchPlan& plan,
             const BatchLimits& limits, Duration patience);
   ~SlotBatch();
@@ -47,7 +47,7 @@ class SlotBatch {
 
   void turn();  // a bounded amount of work
   Instant next_deadline() const;
-  // Ends it without an error, unless it is being committed.
+  // Ends the batch without an error, unless it is being committed.
   void give_up();
 
   const BatchPlan& plan() const { return plan_; }
@@ -91,7 +91,7 @@ class SlotBatch {
   Instant begun_at_;
   Stage stage_ = Stage::beginning;
   uint64_t import_ = 0;
-  bool has_import_ = false;           // the target has begun it
+  bool has_import_ = false;           // the target has begun the import
   std::map<uint64_t, CallId> calls_;  // to the target
   uint64_t last_call_ = 0;
 
@@ -99,7 +99,7 @@ class SlotBatch {
   state::WantedValues wanted_;                          // for the next piece
   std::shared_ptr<state::StoredValues> stored_values_;  // of the source; null: it has none
   bool awaits_values_ = false;
-  std::unique_ptr<NameTransfer> names_;  // until it has ended
+  std::unique_ptr<NameTransfer> names_;  // until the batch has ended
   uint64_t sequence_ = 0;
   uint64_t target_digest_;
   unsigned rounds_ = 0;
@@ -110,7 +110,7 @@ class SlotBatch {
 
   std::optional<Attempt> attempt_;
   std::vector<GroupId> locked_;
-  Payload creations_;  // that the source has told with its lock
+  Payload creations_;  // the source's recent creations of keys, from its lock
   std::optional<Instant> paused_since_;
   Duration longest_pause_;
   uint64_t sent_bytes_ = 0;

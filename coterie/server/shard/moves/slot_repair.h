@@ -3,7 +3,7 @@
 //
 // A repair is an ordinary transaction. It locks all slots of the groups, and so waits until the resolvers
 // have settled every earlier transaction there. The answers say which slots each group owns. The steps
-// carry out the plan (repair_plan.h), and then the requests are taken off the map. It is safe to repeat.
+// carry out the plan (repair_plan.h), and then the requests are taken off the map. A repair is safe to repeat.
 #pragma once
 
 #include <functional>
@@ -24,7 +24,7 @@ class SlotRepair {
     std::function<bool()> all_nodes_are_up;  // and have joined the control group
     Duration patience;                       // as in RouterOptions
   };
-  // Both references outlive it.
+  // Both references outlive this object.
   SlotRepair(Groups& groups, Coordinator& coordinator, Options options)
       : groups_(groups), coordinator_(coordinator), options_(std::move(options)) {}
   ~SlotRepair();
@@ -34,7 +34,7 @@ class SlotRepair {
   void turn(Instant now);  // a few times a second at least
 
  private:
-  // All that a repair depends on. One that has left slots undecided is repeated only when this changes.
+  // All that a repair depends on. A repair that has left slots undecided is repeated only when this changes.
   struct Circumstances {
     uint64_t map_version = 0;
     std::set<GroupId> asked = {};
@@ -57,7 +57,7 @@ class SlotRepair {
   std::optional<Attempt> attempt_;
   CallId call_ = 0;
   Circumstances tried_;
-  std::set<GroupId> retired_;  // they refuse locks, and own nothing
+  std::set<GroupId> retired_;  // groups that refuse locks, and own nothing
   Instant look_at_{INT64_MIN};
   Instant give_up_at_ = Instant::never();
   Instant all_groups_known_at_ = Instant::never();

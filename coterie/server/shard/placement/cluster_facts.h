@@ -14,13 +14,13 @@ namespace coterie::shard {
 
 struct NodeFacts {
   NodeId id;
-  std::string zone = {};     // empty: it has none, or has not been heard yet
+  std::string zone = {};     // empty: the node has no zone, or has not been heard yet
   std::string machine = {};  // the host of its peer address
   bool up = true;
   bool drained = false;
   bool read_replica = false;
   uint64_t memory_ceiling = 0;  // what the data of all its replicas may take; 0: not known
-  bool witness = false;         // it also counts as a read replica, since it gets no data
+  bool witness = false;         // a witness gets no data, so `read_replica` is set too
 };
 
 struct ClusterFacts {
@@ -30,7 +30,7 @@ struct ClusterFacts {
   std::map<GroupId, std::vector<node::GroupStatus::LargeSlot>> large_slots = {};
   node::SlotLoads loads = {};  // only for a rebalance
   NodeId witness = {};         // 0: there is none
-  // Each group has a copy of all subscriptions, and of the prefixes of feeds and views. So many fit on a node.
+  // Each group has a copy of all subscriptions, and of the prefixes of feeds and views. That limits the groups of a node.
   uint64_t groups_of_node_max = UINT64_MAX;
 
   const NodeFacts* find(NodeId id) const {

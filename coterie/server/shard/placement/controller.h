@@ -1,6 +1,6 @@
 // The controller keeps the shard map in order: it replaces nodes that are lost and groups that cannot be
 // founded, corrects the moves, and drops groups that have been emptied. It works on the leader of the control
-// group. All that it knows beside the map is for how long it has been waiting, so a new leader waits anew.
+// group. Its only state besides the map is how long it has been waiting, so a new leader waits anew.
 #pragma once
 
 #include <functional>
@@ -16,7 +16,7 @@
 namespace coterie::shard {
 
 // The map that plans must begin with. After a restart Groups::map() may be a copy without the pins.
-// nullptr: this node's replica of the control group has none yet.
+// nullptr: this node's replica of the control group has no map yet.
 const state::ShardMap* applied_map(const Groups& groups);
 
 class Controller {
@@ -24,9 +24,9 @@ class Controller {
   struct Options {
     std::function<ClusterFacts()> facts;
     std::function<void(std::string_view)> log;
-    Duration election_timeout;  // its times grow with a longer one than usual
+    Duration election_timeout;  // a longer timeout than usual lengthens the controller's waits
   };
-  Controller(Groups& groups, Options options);  // `groups` outlives it
+  Controller(Groups& groups, Options options);  // `groups` outlives the controller
   ~Controller();
   Controller(const Controller&) = delete;
   Controller& operator=(const Controller&) = delete;

@@ -32,8 +32,8 @@ void add_loads(const LoadReport& report, node::SlotLoads& loads);
 
 class LoadMeter {
  public:
-  // `uses`: what the router has counted, by slot; the meter takes the counts away. It and `groups` outlive
-  // the meter. `nodes`: those of the cluster.
+  // `uses`: what the router has counted, by slot; the meter resets the counts. `uses` and `groups` outlive
+  // the meter. `nodes` lists the members of the cluster.
   LoadMeter(Groups& groups, std::vector<uint32_t>& uses,
             std::function<std::vector<NodeId>()> nodes);
 

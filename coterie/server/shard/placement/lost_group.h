@@ -7,7 +7,7 @@
 
 namespace coterie::shard {
 
-// As plan_change(). `has_leader`: one of that group has been heard lately.
+// As plan_change(). `has_leader`: a leader of the lost group has been heard lately.
 // REQUIRES: change.accepts_loss
 Result<state::ShardMap> plan_loss_of_group(const state::ShardMap& map, ClusterFacts facts,
                                            const node::ShardChange& change, bool has_leader);

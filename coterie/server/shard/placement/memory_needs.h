@@ -18,8 +18,8 @@ class MemoryNeeds {
 
   // The most that a group holds before or after the moves. REQUIRES of all: the groups are in the map
   uint64_t of_group(GroupId group) const { return peaks_.at(group); }
-  // What a node with replicas of these groups must have for them. Slots that move between two of
-  // them count once.
+  // The memory that a node needs for replicas of these groups. Slots that move between two of
+  // the groups count once.
   uint64_t of_node(const std::set<GroupId>& groups) const;
   bool fit(const std::set<GroupId>& groups, const NodeFacts& node) const;
 

@@ -31,7 +31,7 @@ class Placement final : public node::Shards {
     std::function<std::shared_ptr<const node::ShardHealth>()> health = {};
     std::function<node::SlotLoads()> loads = {};
   };
-  // `control`: this node's part of the control group. All four outlive it.
+  // `control`: this node's part of the control group. All references outlive this object.
   Placement(world::World& world, node::Tickets& tickets, const node::ControlGroup& control,
             Groups& groups, const GroupStatuses& statuses, const Options& options);
   ~Placement() override;

@@ -1,5 +1,5 @@
 // The planner computes the next shard map, for an operator's change or for what has gone wrong. It is pure:
-// the caller stores the map by compare-and-set, and plans again if another was faster. The plans keep the
+// the caller stores the map by compare-and-set, and plans again if another node was faster. The plans keep the
 // version of the map that they began with, so a plan that equals that map changes nothing.
 #pragma once
 
@@ -20,7 +20,7 @@ Result<state::ShardMap> plan_change(const state::ShardMap& map, const ClusterFac
 
 struct Repairs {
   state::ShardMap map;
-  std::vector<std::string> notes = {};     // what it changes, for the log
+  std::vector<std::string> notes = {};     // what the repairs change, for the log
   std::vector<std::string> problems = {};  // what cannot be repaired, and why
 };
 // Replaces nodes that are gone, overdue or in the wrong zone, and groups that cannot be founded. Brings
@@ -29,11 +29,11 @@ Repairs plan_repairs(const state::ShardMap& map, const ClusterFacts& facts, cons
 
 // Whether the group is leaving, and nothing in the map refers to it any more.
 bool is_emptied(const state::ShardMap& map, const state::GroupRecord& group);
-// Whether most of its members are up.
+// Whether most of the group's members are up.
 bool has_majority(const state::GroupRecord& group, const ClusterFacts& facts);
 // The groups that have a replica on the node, or should get one.
 std::vector<GroupId> groups_on(const state::ShardMap& map, NodeId node);
-// See ShardWork::pending. It leaves out that the map still names its `cause`.
+// See ShardWork::pending. The list leaves out that the map still names the `cause` of its last change.
 std::vector<std::string> pending_work(const state::ShardMap& map, const ClusterFacts& facts);
 
 // What COTERIE SHARD answers: the differences between two maps.

@@ -2,7 +2,7 @@
 // memory ceilings are strict. Within them the copies of a group go to different machines, then to different
 // zones, and then to the nodes with the fewest replicas.
 //
-// Nodes that are down or drained get no replicas. They keep those that they have, because they are expected
+// Nodes that are down or drained get no replicas. They keep the replicas that they have, because they are expected
 // back.
 #pragma once
 
@@ -22,11 +22,11 @@ bool allows_zone(const state::GroupRecord& group, const NodeFacts& node);
 
 class ReplicaPlan {
  public:
-  // Changes the `nodes` of the groups in `map`, whose moves are planned already. Both outlive it.
+  // Changes the `nodes` of the groups in `map`, whose moves are planned already. Both arguments outlive the plan.
   ReplicaPlan(state::ShardMap& map, const ClusterFacts& facts);
 
   // Adds and removes nodes until the group has as many as its `copies`. The error says why too few
-  // nodes qualify; the group then has all that do.
+  // nodes qualify; the group then has all nodes that qualify.
   Result<void> fit(state::GroupRecord& group);
   void take_off(state::GroupRecord& group, NodeId node);
   // Moves as few replicas as it takes to separate the copies and to even out the nodes.
@@ -40,7 +40,7 @@ class ReplicaPlan {
     size_t machine = 0, zone = 0;  // equal names have equal numbers
     bool takes_replicas = false;
     uint64_t replicas = 0, leads = 0;  // of the groups that stay
-    std::set<GroupId> groups = {};     // also those that leave
+    std::set<GroupId> groups = {};     // including the groups that leave
   };
   // With how many other copies of a group a node shares its machine, and its zone.
   using Crowding = std::pair<unsigned, unsigned>;

@@ -13,10 +13,10 @@
 
 namespace coterie::shard {
 
-// With less in the whole cluster, size or load does not count.
+// Size or load is ignored if the whole cluster has less than this.
 inline constexpr double weighed_bytes_min = 16 << 20, weighed_rate_min = 500;
 
-// It is even_owners() whenever that is about as good. Pinned slots go to their groups, and no slot is moved
+// Returns even_owners() whenever that plan is about as good. Pinned slots go to their groups, and no slot is moved
 // for balance to a node without room. REQUIRES: some group takes slots
 SlotOwners balanced_owners(const state::ShardMap& map, const ClusterFacts& facts);
 

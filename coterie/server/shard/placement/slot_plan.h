@@ -21,7 +21,7 @@ uint64_t count_moving_slots(const std::vector<state::SlotMove>& moves);
 // Whether the group gets its share of the slots that are not pinned.
 bool takes_slots(const state::GroupRecord& group);
 
-// Where no group plans for a slot, it stays with its owner.
+// A slot for which no group plans stays with its owner.
 SlotOwners planned_owners(const state::ShardMap& map);
 // Pinned slots go to their groups. The others are shared evenly among the groups that take slots, so that
 // as few as possible change their owner. REQUIRES: some group takes slots
@@ -33,7 +33,7 @@ std::vector<state::SlotMove> moves_towards(const state::ShardMap& map, const Slo
 // Sets `planned`, `moves` and `slots_planned`. REQUIRES: the owners are groups of the map
 void plan_slots(state::ShardMap& map, const SlotOwners& owners);
 
-// Both estimates know a group's large slots, and take its other slots for equally large.
+// Both estimates know a group's large slots, and assume that its other slots are equally large.
 uint64_t moving_bytes(const state::ShardMap& map, const ClusterFacts& facts,
                       const state::SlotMove& move);
 std::map<GroupId, uint64_t> bytes_after_moves(const state::ShardMap& map,

@@ -1,5 +1,5 @@
 // The limits on memory in one pass of a rehearsal. The scratch state holds only a few keys, so the
-// ledger tells it what all the others use. The ordinary executor then gives each command the
+// ledger tells it how much memory all other keys use. The ordinary executor then gives each command the
 // verdict of one server. The ledger also sums up how each group will grow, which must stay within
 // the budget that the transaction has got with its locks (state/sharding/reservations.h).
 #pragma once
@@ -17,14 +17,14 @@ namespace coterie::shard {
 
 class BudgetLedger {
  public:
-  // Puts `scratch` under the limits. It and `known` outlive the ledger. REQUIRES: known.has_offers()
+  // Puts `scratch` under the limits. `scratch` and `known` outlive the ledger. REQUIRES: known.has_offers()
   BudgetLedger(state::StateData& scratch, const state::StateData& control,
                const KnownBudget& known);
 
   state::BudgetCheck& check() { return *check_; }
-  // Due after keys or offers have arrived. `budget`: for the growth of the scratch state from now on.
+  // Call this after keys or budget offers have arrived. `budget` bounds the growth of the scratch state from now on.
   void update(uint64_t budget = UINT64_MAX / 2);
-  // By how much a command may grow a value here. Beyond that it is tried at the owner, whose nodes have
+  // By how much a command may grow a value here. Beyond that the command is tried at the owner, whose nodes have
   // memory set aside for it.
   uint64_t local_budget(std::span<const std::string_view> args) const;
   // Whether indexes may get so much more content without being measured. Otherwise the owner tries the command.
@@ -32,9 +32,9 @@ class BudgetLedger {
 
   state::BudgetUse use_of(std::span<const std::string_view> keys) const;  // in the scratch state
   state::BudgetUse use_of(uint8_t db, std::string_view key, int64_t bytes) const;
-  // For the last of so many steps. False: the group's budget is far too small, so the pass should stop.
+  // Adds the growth of step number `steps`. False: the group's budget is far too small, so the pass should stop.
   bool add(size_t steps, GroupId group, state::BudgetUse growth);
-  void keep(size_t steps);  // takes back the growth of the later ones
+  void keep(size_t steps);  // takes back the growth of all later steps
   const state::BudgetUse& growth() const { return total_; }
   // The pass stops because a step needs so many bytes more.
   void want(GroupId group, uint64_t bytes);

@@ -7,7 +7,7 @@
 namespace coterie::shard::rehearsal {
 
 Reply run_in_control_group(Pass& pass, const Call& call);
-// The handler runs here, and each group gets what it has made of the rules or the leases.
+// The handler runs on the scratch state, and each group gets the resulting rules of feeds or leases of views.
 Reply run_in_all_groups(Pass& pass, const Call& call, uint64_t feeds_version);
 
 }  // namespace coterie::shard::rehearsal

@@ -5,7 +5,7 @@
 
 namespace coterie::shard::rehearsal {
 
-// REQUIRES: `keys` are those that it names, and the pass knows them
+// REQUIRES: `keys` are those that the command names, and the pass knows them
 Reply run_across_groups(Pass& pass, const Call& call, KeyNames keys);
 
 }  // namespace coterie::shard::rehearsal

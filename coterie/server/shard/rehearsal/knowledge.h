@@ -1,4 +1,4 @@
-// What the groups have told one attempt of a transaction. It outlasts the passes of the rehearsal, so it
+// What the groups have told one attempt of a transaction. The knowledge outlasts the passes of the rehearsal, so it
 // holds the keys as they were locked, without the transaction's own changes.
 #pragma once
 
@@ -18,7 +18,7 @@
 
 namespace coterie::shard {
 
-// A snapshot that an owner keeps (state/sharding/dry_run_copies.h): it has had so many of the group's steps.
+// A snapshot that an owner keeps (state/sharding/dry_run_copies.h): the first `steps` steps of the group are applied to it.
 struct KeptSnapshot {
   size_t steps = 0;
   uint64_t hash = 0;  // of those steps
@@ -28,8 +28,8 @@ struct Knowledge {
   struct Key {
     GroupId group;
     Revision revision = {};  // of that group, when it locked the key
-    bool large = false;      // it is not in `values`
-    uint64_t bytes = 0;      // of a large one, if its group has said that
+    bool large = false;      // the value was not fetched into `values`
+    uint64_t bytes = 0;      // of a large value, if its group has reported the size
   };
   // `group_revision`: as in Key. A value that is known already stays.
   void learn(GroupId group, Revision group_revision, std::span<const std::string> asked,
@@ -39,7 +39,8 @@ struct Knowledge {
 
   std::map<std::string, Key, std::less<>> keys;
   state::Keyspace values;
-  std::vector<std::string> arrivals;  // the keys that are not large, in the order of learning that
+  std::vector<std::string>
+      arrivals;  // the keys that are not large, in the order in which they arrived
   uint64_t fetched_bytes = 0;
   // The slots of each group, if whole groups are locked.
   std::map<GroupId, state::SlotRanges> whole_groups;
@@ -53,15 +54,15 @@ struct Knowledge {
   std::optional<state::StreamId> feed_position;
   // The replies to tried steps, each under a hash of its step and of the group's steps before it.
   std::map<uint64_t, Reply> tried;
-  std::map<uint64_t, state::DryRunGrowth> tried_growth;  // likewise
+  std::map<uint64_t, state::DryRunGrowth> tried_growth;  // under the same hashes
   uint64_t tried_bytes = 0;
   KnownBudget budget;
   // Whether the owners keep snapshots and execute crossings: they are asked with number::dry_run.
   bool owners_keep_dry_runs = false;
   std::map<GroupId, KeptSnapshot> kept;
-  // The one time of the whole transaction. No key was locked at a later one.
+  // The one time of the whole transaction. No key was locked at a later time.
   int64_t time_ms = 0;
-  int64_t told_us = 0;       // TIME tells a later one
+  int64_t told_us = 0;       // TIME answers with a later time than this
   int64_t estimated_ms = 0;  // for a read outside the log: as Activity::now_ms
   Revision revision;         // with which the rehearsal begins
   uint64_t seed = 0;

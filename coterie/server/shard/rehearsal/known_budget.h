@@ -16,11 +16,11 @@ struct BudgetNeed {
 };
 
 struct KnownBudget {
-  // Of all attempts.
+  // These fields carry over from one attempt to the next.
   std::map<GroupId, state::BudgetUse> reserve = {};
   bool surveyed = false;
   unsigned raises = 0;
-  // Of the present attempt. `limits` has the highest uses that any group has named, and the fullest node.
+  // These belong to the present attempt. `limits` has the highest uses that any group has named, and the fullest node.
   std::map<GroupId, uint64_t> allowed = {};
   state::BudgetOffer limits = {};
 
@@ -32,7 +32,7 @@ struct KnownBudget {
 
   // Whether the group may grow so much at the commit.
   bool covers(GroupId group, const state::BudgetUse& growth) const;
-  // By how much its keys may grow during the rehearsal. That is a little more, so that most transactions
+  // By how much the group's keys may grow during the rehearsal. This exceeds the group's offer a little, so that most transactions
   // learn all that they need in one attempt.
   uint64_t budget_in(GroupId group) const;
 };

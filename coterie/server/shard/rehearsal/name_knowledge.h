@@ -1,4 +1,4 @@
-// The records of ONCE and FENCE that a transaction across groups needs. Each is with the owner of a key
+// The records of ONCE and FENCE that a transaction across groups needs. Each record is with the owner of a key
 // (state::Scope::Wrapper), which locks it, says what it knows of it, and gets the step that changes it.
 #pragma once
 
@@ -26,7 +26,7 @@ class NameKnowledge {
   void learn(GroupId group, const state::Locked& locked);
 
   void assume_in(state::StateData& scratch) const;
-  // The group that keeps the record of an OnceStep or a FenceStep. 0: it is no record of these.
+  // The group that keeps the record of an OnceStep or a FenceStep. 0: the step changes no known record.
   GroupId group_of(const state::Step& step) const;
 
  private:

@@ -1,5 +1,5 @@
 // Bounds the rehearsals that wait on one node (resumable_rehearsal.h), each of which holds a stack and the
-// heap of its script. One that cannot be parked guesses instead, and asks again in its next round.
+// heap of its script. A rehearsal that cannot be parked guesses instead, and asks again in its next round.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@ class ParkedFibers {
  public:
   static constexpr size_t rehearsals_max = 16;
 
-  // `bytes_max`: for all together. False: that would be too many, or too much.
+  // `bytes_max` bounds all parked fibers together. False: one more would exceed their number or their bytes.
   bool park(uint64_t bytes, uint64_t bytes_max) {
     if (count_ == rehearsals_max || (count_ > 0 && bytes_ + bytes > bytes_max)) return false;
     ++count_;

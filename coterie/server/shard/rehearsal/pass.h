@@ -1,5 +1,5 @@
 // The state of one pass of a rehearsal (transaction_rehearsal.h): a scratch state with the values that are
-// known, the steps of each group, and what is missing. When it lacks something, it either waits for it, or
+// known, the steps of each group, and what is missing. When the pass lacks something, it either waits for it, or
 // runs on with guesses to find what else is missing. A pass that has guessed is never committed.
 #pragma once
 
@@ -38,7 +38,7 @@ class Pass {
   // Returns the control group's state when the knowledge has grown, or nullptr if the pass is to guess.
   using Wait = std::function<const state::StateData*()>;
 
-  // `knowledge` and `activity` outlive it. The knowledge changes only within `wait`. Without `wait` it
+  // `knowledge` and `activity` outlive the pass. The knowledge changes only within `wait`. Without `wait` the pass
   // always guesses.
   Pass(const state::StateData& control, const Knowledge& knowledge, state::Activity& activity,
        Wait wait);
@@ -52,7 +52,7 @@ class Pass {
   // nullptr: the groups have offered no budget, or the pass cannot be committed anyway.
   BudgetLedger* ledger() { return is_certain() ? ledger_.get() : nullptr; }
 
-  // What it lacks. False or none: it has to be guessed.
+  // These functions ask for what the pass lacks. False or none: the caller has to guess.
   bool know(const KeyNames& keys);
   bool know_whole_values(const KeyNames& keys);  // except those that their owners have changed
   std::optional<Reply> answer_to(GroupId group, const StepLog::Question& question);
@@ -72,7 +72,7 @@ class Pass {
   uint64_t chance_of_next_part();
   Reply run_here(const Call& call);
   Reply read_at_owner(const Call& call, GroupId group);
-  // False: all that it has done so far would be the same at any later time.
+  // False: all that the pass has done so far would be the same at any later time.
   bool depends_on_time() const { return timed_; }
   void note_use_of_time() { timed_ = true; }
 
@@ -81,7 +81,7 @@ class Pass {
   void note_control_command(const state::CommandDefinition& command, Args args);
   void note_control_step(state::Step step);
   void keep_steps(size_t count);
-  void drop_refused_step();  // the last one, which has changed nothing here
+  void drop_refused_step();  // drops the last step, which has changed nothing here
 
   void stop() { stopped_ = true; }  // the rest of the pass executes nothing
   void stop_as_outgrown();
@@ -91,12 +91,12 @@ class Pass {
   bool has_too_many_steps() const { return log_.size() > keys_max_; }
   bool is_stopped() const { return stopped_; }
   std::optional<uint64_t> steps_to_guess() const { return stopped_ ? 0 : meter_.work_left(); }
-  // At its end: why it cannot be committed. None: it can.
+  // Why the finished pass cannot be committed. None: it can.
   std::optional<Rehearsed> shortfall() const;
 
  private:
   bool is_certain() const { return !meter_.is_guessing() && !stopped_; }
-  // After something was added to what is missing. True: look again. False: guess.
+  // Call this after adding to `missing_`. True: the knowledge has grown, so look again. False: guess.
   bool await();
   void begin_guessing();
   void adopt_control(const state::StateData& control);
@@ -110,7 +110,7 @@ class Pass {
   Rehearsed missing_;
   StepLog log_;
   WorkMeter meter_;
-  // Keys whose present value only their owner has, even if their first one is known.
+  // Keys whose present value only their owner has, even if their value at the lock is known.
   std::set<std::string, std::less<>> changed_at_owner_;
   // For each of the arrivals since the pass began: how many steps were noted before it.
   std::vector<size_t> adopted_at_;

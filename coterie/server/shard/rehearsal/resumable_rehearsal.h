@@ -24,7 +24,7 @@ class Rehearser;
 
 class ResumableRehearsal final : private script::Pacer {
  public:
-  // The first three outlive it.
+  // `parked`, `knowledge` and `requests` outlive this object.
   ResumableRehearsal(ParkedFibers& parked, const Knowledge& knowledge,
                      std::span<const Payload> requests, Reporting reporting);
   ~ResumableRehearsal();
@@ -32,11 +32,13 @@ class ResumableRehearsal final : private script::Pacer {
   // Continues the suspended pass, or begins a new one, until it ends or lacks something.
   Rehearsed advance(const state::StateData& control);
   bool is_suspended() const { return rehearser_ != nullptr; }
-  bool has_waited() const { return has_waited_; }  // the present pass, with success
-  // Whether the suspended pass is to wait for a round of locks or of dry runs. If not, guess() is due.
+  bool has_waited() const {
+    return has_waited_;
+  }  // the present pass has waited and got what it lacked
+  // Whether the suspended pass is to wait for a round of locks or of dry runs. If not, call guess().
   bool decide_to_wait(const state::StateData& control, bool for_locks);
   Rehearsed guess();  // ends the suspended pass, and returns all that it has found missing
-  // Ends the suspended pass, if there is one, because it rests on something that has changed.
+  // Ends the suspended pass, if there is one, because it depends on something that has changed.
   void abandon();
   void note_later_time();  // Knowledge::time_ms has risen
   void note_forgotten_dry_runs() { can_replay_ = false; }
@@ -65,8 +67,8 @@ class ResumableRehearsal final : private script::Pacer {
   std::unique_ptr<script::Fiber> fiber_;
   std::optional<Rehearsed> result_;
   const state::StateData* resumed_with_ = nullptr;
-  uint64_t heap_bytes_ = 0;               // of its script
-  std::optional<uint64_t> parked_bytes_;  // while it waits
+  uint64_t heap_bytes_ = 0;               // of the pass's script
+  std::optional<uint64_t> parked_bytes_;  // set while the pass waits
   bool has_waited_ = false;
   const script::Invocation* computing_ = nullptr;  // on the stack of the fiber
   unsigned lock_waits_ = 0;

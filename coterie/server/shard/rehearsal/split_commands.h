@@ -18,7 +18,7 @@ using Args = std::span<const std::string_view>;
 // Executes one part. The first word is the name of its command.
 using RunPart = std::function<Reply(const std::vector<std::string_view>& words)>;
 
-// None: it cannot be split, and nothing was executed. REQUIRES: the arguments name keys
+// None: the command cannot be split, and nothing was executed. REQUIRES: the arguments name keys
 std::optional<Reply> run_in_parts(const state::CommandDefinition& command, Args args,
                                   const RunPart& run);
 

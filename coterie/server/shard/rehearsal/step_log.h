@@ -21,11 +21,11 @@ class StepLog {
     uint64_t bytes = 0;
     bool grows = false;
   };
-  // Of a step that would come next. `bytes` and `salt` tell it from any other.
+  // The hash of a step that would come next. `bytes` and `salt` distinguish that step from any other.
   uint64_t hash_of_next(GroupId group, std::string_view bytes, uint64_t salt) const;
   Noted& note(GroupId group, state::Step step, std::string_view bytes, uint64_t salt);
   size_t size() const { return order_.size(); }
-  void keep(size_t count);  // drops the later ones. REQUIRES: there are no questions
+  void keep(size_t count);  // drops all later steps. REQUIRES: there are no questions
   uint64_t bytes() const { return bytes_; }
 
   // The owner is to answer the group's last step, or else `read`, which is never committed.
@@ -37,15 +37,15 @@ class StepLog {
   void ask(GroupId group, Question question);
   void drop_questions() { questions_.clear(); }
   void begin_guessing();  // the steps from here on may turn out wrong
-  // Each has the questions of a group, and the steps that its kept snapshot lacks.
+  // For each group, its questions and the steps that its kept snapshot lacks.
   std::map<GroupId, DryRun> dry_runs(const Knowledge& known) const;
 
-  void move_steps_to(Rehearsed& result, int64_t time_ms);  // those with a time get this one
+  void move_steps_to(Rehearsed& result, int64_t time_ms);  // each step with a time gets `time_ms`
 
  private:
   struct OfGroup {
     std::vector<Noted> steps;
-    size_t certain = 0;  // while it guesses
+    size_t certain = 0;  // how many steps were noted before the first guess
   };
   struct Asked {
     Question question;

@@ -1,6 +1,6 @@
 // One rehearsal of a transaction: a pure function from its requests, and from what is known of their keys,
 // to the replies and the steps of each group. If something is not known yet, the result says what to ask
-// the groups, and the rehearsal is repeated. It then runs on with guesses, to find all that is missing at
+// the groups, and the rehearsal is repeated. Until then the pass runs on with guesses, to find all that is missing at
 // once. resumable_rehearsal.h can wait instead.
 //
 // A small value is fetched, and commands on it run here. A large one stays with its owner, which tries the
@@ -24,12 +24,12 @@ namespace coterie::shard {
 
 // The steps of a transaction stand in one entry.
 inline constexpr uint64_t step_bytes_max = 44u << 20;
-// Of the values that a transaction brings together: the working memory of a request, but 32 MiB at least.
+// The limit on the values that a transaction fetches: the working memory of a request, but 32 MiB at least.
 uint64_t fetched_bytes_max(const state::StateData& control);
-// Both are in memory many times on their way, so a transaction gets less when one of its nodes is nearly full.
+// Steps and fetched values are copied many times on their way, so a transaction gets less when one of its nodes is nearly full.
 uint64_t sent_bytes_max(const state::StateData& control, const KnownBudget& budget);
 uint64_t fetched_bytes_max(const state::StateData& control, const KnownBudget& budget);
-// Keys up to this size are fetched when they are first used. It is lower if so many are asked for at once.
+// Keys up to this size are fetched when they are first used. The size is lower if many `keys` are asked for at once.
 uint32_t small_key_bytes(const state::StateData& control, size_t keys);
 
 // On its way across groups, a key is in many records: about so many bytes, and so many if it is locked and
@@ -55,7 +55,7 @@ struct DryRun {
 struct Rehearsed {
   // The steps take too much, or several requests add so much that they should go one by one.
   bool outgrown = false;
-  bool has_too_many = false;              // it is outgrown by the number of its keys or steps
+  bool has_too_many = false;              // `outgrown` because of the number of keys or steps
   std::optional<BudgetNeed> budget = {};  // the attempt has too little; nothing else is filled in
 
   // What is missing, in the order in which it is to be asked for.
@@ -69,14 +69,14 @@ struct Rehearsed {
            dry_runs.empty();
   }
 
-  // Of a complete one.
+  // These fields are filled in only if is_complete().
   std::vector<Reply> replies = {};
   std::map<GroupId, std::vector<state::Step>> steps = {};
   // The numbers of their origins are the positions of the requests, from 1.
   std::vector<CallTrace> traces = {};
   std::vector<state::KeyAccess> reads = {};
   std::set<GroupId> growing = {};  // these groups get a command that is refused without memory
-  // With which a blocking command is to be tried again, if they differ. By its position, from 0.
+  // The arguments for the retry of a blocking command, where they have changed, by the command's position from 0.
   std::map<size_t, std::vector<std::string>> wait_args = {};
   int64_t told_us = 0;  // as in StateData, after the last request
 };

@@ -13,7 +13,7 @@ class WorkMeter {
   uint64_t replies_used() const { return replies_used_; }  // of owners, before the first guess
   bool is_guessing() const { return work_max_.has_value(); }
   bool guesses_in_vain() const { return fruitless_guesses_ > fruitless_guesses_max; }
-  // None: it does not guess.
+  // None: the pass is not guessing.
   std::optional<uint64_t> work_left() const {
     if (!work_max_) return std::nullopt;
     return *work_max_ - std::min(*work_max_, work_);
