@@ -83,8 +83,6 @@ void Log::keep_free(uint64_t bytes, uint64_t size_bytes_max) {
 }
 uint64_t Log::reserve_bytes() const { return impl_->options.reserve_bytes; }
 Duration Log::recent_sync() const { return impl_->gauge.recent(); }
-
-const DurationHistogram& Log::sync_times() const { return impl_->gauge.all(); }
 uint64_t Log::durable_number() const { return impl_->durable_number; }
 uint64_t Log::synced_number() const {
   return impl_->unsynced.empty() && !impl_->syncing ? impl_->durable_number : impl_->synced_number;

@@ -24,7 +24,6 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/base/duration_histogram.h"
 #include "coterie/base/entry.h"
 #include "coterie/base/ids.h"
 #include "coterie/base/result.h"
@@ -255,7 +254,6 @@ class Log {
   // How long recent syncs took, the one under way included (a moving maximum over some seconds), as
   // of the last flush().
   Duration recent_sync() const;
-  const DurationHistogram& sync_times() const;  // of all that have ended
   uint64_t durable_number() const;
   // The writes up to this number are synced; under FsyncMode::always it is durable_number().
   uint64_t synced_number() const;

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/duration_histogram.h"
 #include "coterie/base/time.h"
 
 namespace coterie::store {
@@ -31,13 +30,10 @@ class SyncLatency {
     if (state_ == State::running || state_ == State::completed) {
       current_ = std::max(current_, now - since_);
     }
-    if (state_ != State::completed) return;
-    all_.add(now - since_);
-    state_ = State::idle;
+    if (state_ == State::completed) state_ = State::idle;
   }
   // The longest of the last 5 to 10 seconds.
   Duration recent() const { return std::max(before_, current_); }
-  const DurationHistogram& all() const { return all_; }
 
  private:
   static constexpr Duration period = seconds(5);
@@ -48,7 +44,6 @@ class SyncLatency {
   Instant period_start_;
   Duration current_;
   Duration before_;
-  DurationHistogram all_;
 };
 
 }  // namespace coterie::store

@@ -3,17 +3,13 @@
 
 #include <algorithm>
 
+#include "coterie/server/shard/placement/slot_plan.h"
+
 namespace coterie::shard {
 
 namespace {
 
 constexpr Duration progress_look_interval = seconds(1);
-
-uint64_t count_of_slots(const state::SlotRanges& ranges) {
-  uint64_t count = 0;
-  for (const state::SlotRange& range : ranges) count += range.last - range.first + 1u;
-  return count;
-}
 
 bool counts_on(const state::GroupRecord& record, NodeId node) {
   if (record.witness == node) return record.takes_witness();
@@ -27,7 +23,7 @@ void HealthWatch::turn(Instant now) {
   look_at_ = now + progress_look_interval;
   std::map<GroupId, Progress> sources;
   for (const state::SlotMove& move : groups_.map()->moves)
-    sources[move.from].slots_left += count_of_slots(move.slots);
+    sources[move.from].slots_left += count_slots(move.slots);
   // What is sent again after a failure is no progress.
   for (const node::MoveReport& report : mover_.reports()) {
     if (sources.contains(report.from) && report.error.empty())
@@ -73,14 +69,14 @@ node::ShardHealth HealthWatch::health(const node::Shards& shards) const {
         health.groups.emplace_back(record.id == state::control_group
                                        ? health_of_control(shards)
                                        : node::GroupHealth{record, shards.group_status(record.id)});
-    group.slots = count_of_slots(record.slots);
+    group.slots = count_slots(record.slots);
     const node::Group* own = groups_.find(record.id);
     group.is_here = own != nullptr && own->is_enrolled();
     health.own_bytes += own != nullptr ? own->memory().data_bytes : 0;
   }
   health.moves.reserve(map.moves.size());
   for (const state::SlotMove& planned : map.moves) {
-    node::MoveHealth move{planned.from, planned.to, count_of_slots(planned.slots)};
+    node::MoveHealth move{planned.from, planned.to, count_slots(planned.slots)};
     if (const auto source = sources_.find(move.from); source != sources_.end())
       move.stalled = groups_.now().monotonic - source->second.since;
     for (const node::MoveReport& report : work.moves) {

@@ -16,17 +16,6 @@ Block block_of(std::string text) {
   return {std::move(text), checksum};
 }
 
-std::vector<Block> split_into_blocks(std::string_view text, size_t bytes) {
-  COTERIE_ASSERT(bytes > 0);
-  std::vector<Block> blocks;
-  while (!text.empty()) {
-    const size_t size = std::min(text.find('\n', bytes - 1), text.size() - 1) + 1;
-    blocks.push_back(block_of(std::string(text.substr(0, size))));
-    text.remove_prefix(size);
-  }
-  return blocks;
-}
-
 Distance Racks::distance(NodeId a, NodeId b) const {
   if (a == b) return Distance::same_machine;
   return rack_of(a) == rack_of(b) ? Distance::same_rack : Distance::other_rack;

@@ -26,10 +26,6 @@ struct Block {
 };
 Block block_of(std::string text);
 
-// Each block ends with the line that holds its byte number `bytes`, so no line is cut in two.
-// REQUIRES: bytes > 0
-std::vector<Block> split_into_blocks(std::string_view text, size_t bytes);
-
 enum class Distance : uint8_t { same_machine, same_rack, other_rack };
 
 // The workers are nodes 1, 2, 3 ..., rack after rack. The coordinator is the node after them.

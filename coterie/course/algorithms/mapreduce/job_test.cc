@@ -34,12 +34,6 @@ TEST(Job, ACombinerSendsLessForTheSameResult) {
   EXPECT_EQ(result(plain, "a b a a"), result(word_count(), "a b a a"));
 }
 
-TEST(Blocks, NoLineIsCut) {
-  std::string seen;
-  for (const Block& block : split_into_blocks("abc\nd\nefghij\nk", 4)) seen += block.text + "|";
-  EXPECT_EQ(seen, "abc\n|d\nefghij\n|k|");
-}
-
 TEST(Blocks, OneCopyAnywhereAndTwoInAnotherRack) {
   const Racks racks{3, 2};
   Random random(1);

@@ -9,6 +9,7 @@
 #include "coterie/base/random.h"
 #include "coterie/course/lab_runner/lab.h"
 #include "coterie/course/lab_runner/number_text.h"
+#include "coterie/course/lab_runner/quantity.h"
 #include "coterie/course/labs/09-clocks/account.h"
 #include "coterie/course/labs/09-clocks/examples.h"
 #include "coterie/course/labs/09-clocks/offsets.h"
@@ -24,14 +25,6 @@ namespace {
 
 using namespace order;
 using lab::Row;
-
-Row exactly(std::string name, double measured, double predicted, double tolerance, std::string unit,
-            std::string reference) {
-  Row row = lab::bounded(std::move(name), Row::Claim::near, measured, predicted, std::move(unit),
-                         std::move(reference));
-  row.tolerance = tolerance;
-  return row;
-}
 
 double tenths(double value) { return std::round(10 * value) / 10; }
 
@@ -135,14 +128,14 @@ void add_opinions(const Opinions& opinions, const Talk& talk, std::vector<Row>& 
   const Opinions apart = ask_clocks(silent, 1);
   const auto n = static_cast<double>(talk.sites), m = static_cast<double>(talk.events);
   const auto concurrent = static_cast<double>(apart.concurrent);
-  rows.push_back(
-      example(exactly("without messages: pairs without order",
-                      tenths(100 * concurrent / static_cast<double>(apart.pairs)),
-                      tenths(100 * (n - 1) * m / (n * m - 1)), 1e-9, "%", "(n-1)m / (nm-1)")));
-  rows.push_back(
-      example(exactly("of these, ordered by Lamport's stamps all the same",
-                      tenths(100 * static_cast<double>(apart.lamport.invented) / concurrent),
-                      tenths(100 * (1 - 1 / m)), 1e-9, "%", "1 - 1/m")));
+  rows.push_back(example(
+      lab::approximated("without messages: pairs without order",
+                        tenths(100 * concurrent / static_cast<double>(apart.pairs)),
+                        tenths(100 * (n - 1) * m / (n * m - 1)), 1e-9, "%", "(n-1)m / (nm-1)")));
+  rows.push_back(example(
+      lab::approximated("of these, ordered by Lamport's stamps all the same",
+                        tenths(100 * static_cast<double>(apart.lamport.invented) / concurrent),
+                        tenths(100 * (1 - 1 / m)), 1e-9, "%", "1 - 1/m")));
 }
 
 void add_offsets(const lab::Setup& setup, std::vector<Row>& rows) {
@@ -162,21 +155,22 @@ void add_offsets(const lab::Setup& setup, std::vector<Row>& rows) {
   rows.push_back(lab::counted("the same: Marzullo's interval misses the truth",
                               liar.interval_missed, 0, "times", "Marzullo 1984"));
   const auto sites = static_cast<uint64_t>(setup.settings.whole("sites"));
-  rows.push_back(
-      exactly("clocks that agree are apart by, at worst",
-              tenths(worst_agreement(sites, way / 2, unless_trusted(setup, way)).seconds() * 1000),
-              tenths(way.seconds() * 1000 * (1 - 1 / static_cast<double>(sites))), 0.11, "ms",
-              "u(1 - 1/n), Lundelius-Lynch 1984"));
+  rows.push_back(lab::approximated(
+      "clocks that agree are apart by, at worst",
+      tenths(worst_agreement(sites, way / 2, unless_trusted(setup, way)).seconds() * 1000),
+      tenths(way.seconds() * 1000 * (1 - 1 / static_cast<double>(sites))), 0.11, "ms",
+      "u(1 - 1/n), Lundelius-Lynch 1984"));
 }
 
 void add_course_claims(const lab::Setup& setup, std::vector<Row>& rows) {
   Timeouts took = set_back(seconds(2), unless_trusted(setup, seconds(1)));
   if (setup.breaks("wall-time")) took.by_log = took.by_wall;
-  rows.push_back(exactly("2 s by wall time, over a leap second", took.by_wall.seconds(), 3, 1e-9,
-                         "s", "2 + 1"));
+  rows.push_back(lab::approximated("2 s by wall time, over a leap second", took.by_wall.seconds(),
+                                   3, 1e-9, "s", "2 + 1"));
   rows.back().course = 2;
-  rows.push_back(exactly("the same by the log's time, as keys expire",
-                         tenths(took.by_log.seconds()), 2, 0.02, "s", "leans by 1 % at most"));
+  rows.push_back(lab::approximated("the same by the log's time, as keys expire",
+                                   tenths(took.by_log.seconds()), 2, 0.02, "s",
+                                   "leans by 1 % at most"));
   const size_t kept =
       setup.breaks("one-vector") ? versions_without_dots(2, 10) : versions_with_dots(2, 10);
   rows.push_back(lab::counted("2 clients, 10 writes each: versions kept", kept, 2, "",

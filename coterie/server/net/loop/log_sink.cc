@@ -80,21 +80,6 @@ spdlog::level::level_enum spdlog_level(LogLevel level) {
 
 }  // namespace
 
-Result<LogLevel> parse_log_level(std::string_view text) {
-  if (text == "debug") return LogLevel::debug;
-  if (text == "info") return LogLevel::info;
-  if (text == "warning") return LogLevel::warning;
-  if (text == "error") return LogLevel::error;
-  return fail(Fault::invalid,
-              fmt::format("log level '{}' is unknown: use debug, info, warning or error", text));
-}
-
-Result<LogFormat> parse_log_format(std::string_view text) {
-  if (text == "text") return LogFormat::text;
-  if (text == "json") return LogFormat::json;
-  return fail(Fault::invalid, fmt::format("log format '{}' is unknown: use text or json", text));
-}
-
 struct LogSink::Impl {
   Impl(spdlog::sink_ptr sink, LogFormat form) : logger("coterie", std::move(sink)), format(form) {}
   spdlog::logger logger;

@@ -22,10 +22,6 @@ struct LogSettings {
   std::string file;  // empty: standard error; otherwise appended to
 };
 
-// "debug" | "info" | "warning" | "error"; "text" | "json". Fault::invalid names the choices.
-Result<LogLevel> parse_log_level(std::string_view text);
-Result<LogFormat> parse_log_format(std::string_view text);
-
 class LogSink {
  public:
   // Fault::io when the file cannot be opened.

@@ -92,13 +92,5 @@ TEST(LogSink, WhatCannotBeOpenedIsSaid) {
   EXPECT_EQ(sink.error().fault, Fault::io);
 }
 
-TEST(LogSink, NamesOfLevelsAndFormats) {
-  EXPECT_EQ(*parse_log_level("warning"), LogLevel::warning);
-  EXPECT_EQ(parse_log_level("loud").error().message,
-            "log level 'loud' is unknown: use debug, info, warning or error");
-  EXPECT_EQ(*parse_log_format("json"), LogFormat::json);
-  EXPECT_FALSE(parse_log_format("xml"));
-}
-
 }  // namespace
 }  // namespace coterie::world
