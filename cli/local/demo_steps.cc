@@ -67,7 +67,10 @@ Result<uint64_t> equal_states(const DemoCluster& cluster) {
   uint64_t applied = 0;
   const bool equal = wait_until(seconds(20), [&] {
     const Result<client::ClusterView> view = cluster.view(client::AskFor::status_and_digest);
-    if (!view) return last = view.error().message, false;
+    if (!view) {
+      last = view.error().message;
+      return false;
+    }
     applied = view->nodes.front().applied;
     last.clear();
     bool same = view->nodes.size() == DemoCluster::nodes;

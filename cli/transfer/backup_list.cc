@@ -124,7 +124,10 @@ int list_backups(Arguments arguments) {
     if (!findings->problems.empty()) return exit_data;
     return findings->count > 0 ? exit_done : exit_no;
   }
-  if (!json) return print_chains(stored->chains), exit_done;
+  if (!json) {
+    print_chains(stored->chains);
+    return exit_done;
+  }
   boost::json::array chains;
   for (const backup::Chain& one : stored->chains) chains.push_back(chain_json(one));
   fmt::print("{}\n", boost::json::serialize(boost::json::object{{"chains", chains}}));

@@ -168,7 +168,11 @@ int export_data(Arguments arguments) {
   if (!report) return failure(report.error(), exit_code_of_export(report.error().fault));
   const bool is_refused = report->manifest.has_losses() && !given.force;
   const std::string_view result = is_refused ? "refused" : given.dry_run ? "possible" : "exported";
-  cluster.json() ? print_export_json(*report, result) : print_export_text(*report);
+  if (cluster.json()) {
+    print_export_json(*report, result);
+  } else {
+    print_export_text(*report);
+  }
   if (!is_refused) return exit_done;
   std::fflush(stdout);
   fmt::print(

@@ -330,8 +330,11 @@ int import_data(Arguments arguments) {
       error.message += " (for a server, write redis://HOST:PORT)";
     return failure(error, error.fault == Fault::io ? exit_unavailable : exit_code_for(error.fault));
   }
-  cluster.json() ? print_import_json(*report, given.dry_run)
-                 : print_import_text(*report, given.dry_run);
+  if (cluster.json()) {
+    print_import_json(*report, given.dry_run);
+  } else {
+    print_import_text(*report, given.dry_run);
+  }
   std::fflush(stdout);
   for (const std::string& refusal : report->refusals) options.say("refused: " + refusal);
   const std::string_view result = import_result(*report, given.dry_run);

@@ -327,8 +327,11 @@ void print_restored(const Restored& restored, const RestoreWishes& wishes) {
              restored.keys == 1 ? "" : "s", backup::time_text(restored.until_ms), restored.index,
              restored.snapshot.cluster.text());
   print_changed_users(restored);
-  wishes.nodes.empty() ? print_steps_for_one_group(restored, wishes)
-                       : print_steps_for_groups(restored, wishes);
+  if (wishes.nodes.empty()) {
+    print_steps_for_one_group(restored, wishes);
+  } else {
+    print_steps_for_groups(restored, wishes);
+  }
   fmt::print(
       "a backup does not hold the flags that protect a node. Add those that the old nodes had, "
       "such as --requirepass-file, --tls-dir, {}--audit-log, --http-auth and --jwt-keys-file\n",
@@ -382,8 +385,11 @@ void report_restored(const Restored& restored, const RestoreWishes& wishes, bool
     fmt::print(stderr, "{}: a key was given, but this backup is not encrypted\n", restore_command);
   for (const std::string& warning : restored.warnings)
     fmt::print(stderr, "{}: warning: {}\n", restore_command, warning);
-  json ? fmt::print("{}\n", boost::json::serialize(restored_json(restored, wishes)))
-       : print_restored(restored, wishes);
+  if (json) {
+    fmt::print("{}\n", boost::json::serialize(restored_json(restored, wishes)));
+  } else {
+    print_restored(restored, wishes);
+  }
 }
 
 Result<std::shared_ptr<const store::Keyring>> keys_of_directory(const ServeSettings& settings) {

@@ -189,7 +189,10 @@ Result<ClusterSafeguards> safeguards_at(ClusterLink& cluster) {
   COTERIE_TRY(node, cluster.connect());
   const std::string_view words[] = {"COTERIE", "STATUS"};
   const Result<resp::Value> reply = node->ask(words);
-  if (!reply) return cluster.disconnect(), cluster.named(reply.error());
+  if (!reply) {
+    cluster.disconnect();
+    return cluster.named(reply.error());
+  }
   boost::json::error_code error;
   const boost::json::value status = boost::json::parse(reply->text, error);
   const boost::json::value* members = status.find_pointer("/members", error);

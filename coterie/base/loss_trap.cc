@@ -33,7 +33,10 @@ void LossTrap::spring() {
 
 #else  // the labs in the browser, where it is never set
 
-bool LossTrap::run(void (*call)(const void*), const void* work) { return call(work), true; }
+bool LossTrap::run(void (*call)(const void*), const void* work) {
+  call(work);
+  return true;
+}
 void LossTrap::spring() { COTERIE_ASSERT(is_set_); }
 
 #endif

@@ -130,7 +130,11 @@ void ReplyBuilder::share(Reply canonical) {
 }
 
 void ReplyBuilder::append(const ReplyBuilder& part) {
-  part.too_large() ? drop() : raw(part.view());
+  if (part.too_large()) {
+    drop();
+  } else {
+    raw(part.view());
+  }
 }
 
 void ReplyBuilder::real(double value) {
@@ -186,7 +190,10 @@ Decimal shortest_decimal(double magnitude) {
 }  // namespace
 
 size_t print_double(double value, char* out) {
-  if (std::isnan(value)) return std::memcpy(out, "nan", 3), 3;
+  if (std::isnan(value)) {
+    std::memcpy(out, "nan", 3);
+    return 3;
+  }
   char* at = out;
   if (std::signbit(value)) *at++ = '-';
   const auto done = [&](std::string_view text) {

@@ -233,13 +233,17 @@ Result<bool> RdbReader::take(uint8_t opcode, RdbItem& item) {
       item.deadline_ms = deadline(in_.signed_little_endian(time_bytes));
       return false;
     case rdb::opcode_idle_time:
-      return skip_numbers(in_, 1), false;
+      skip_numbers(in_, 1);
+      return false;
     case rdb::opcode_database_size:
-      return skip_numbers(in_, 2), false;
+      skip_numbers(in_, 2);
+      return false;
     case rdb::opcode_slot_sizes:
-      return skip_numbers(in_, 3), false;
+      skip_numbers(in_, 3);
+      return false;
     case rdb::opcode_frequency:
-      return in_.byte(), false;
+      in_.byte();
+      return false;
     case rdb::opcode_auxiliary:
       return take_auxiliary(item);
     case rdb::opcode_library:
@@ -249,13 +253,18 @@ Result<bool> RdbReader::take(uint8_t opcode, RdbItem& item) {
     case rdb::opcode_module_data:
       item.kind = RdbItem::Kind::module_data;
       item.name = module_type_name(in_.length());
-      return skip_module_fields(in_), true;
+      skip_module_fields(in_);
+      return true;
     case rdb::opcode_of_family:
       if (version_ == rdb::version_of_valkey_9)
         return failure("a slot migration that was under way: save it again when that has ended");
-      return skip_key_metadata(in_), false;
+      skip_key_metadata(in_);
+      return false;
     case HashTemplates::opcode:
-      if (version_ == rdb::version_of_redis_8_10) return templates_.add(in_), false;
+      if (version_ == rdb::version_of_redis_8_10) {
+        templates_.add(in_);
+        return false;
+      }
       [[fallthrough]];
     default:
       return take_key(opcode, item);
@@ -279,8 +288,10 @@ Result<bool> RdbReader::take_auxiliary(RdbItem& item) {
 Result<bool> RdbReader::take_key(uint8_t encoding, RdbItem& item) {
   item.db = db_;
   item.name = in_.string();
-  if (HashTemplates::are_used_by(encoding, version_))
-    return item.value = expanded_hash(templates_.expand(in_, encoding)), true;
+  if (HashTemplates::are_used_by(encoding, version_)) {
+    item.value = expanded_hash(templates_.expand(in_, encoding));
+    return true;
+  }
   const uint64_t begin = offset();
   if (!skip_value(in_, encoding, version_)) {
     return failure(fmt::format(

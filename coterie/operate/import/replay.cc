@@ -83,7 +83,10 @@ Result<void> Replay::run(int64_t limit) {
 
 // A transaction that is too large for one step is split. Resumed from its middle, it has no MULTI.
 Result<void> Replay::take(Words words, int64_t end) {
-  if (is_one_of(words[0], {"multi"})) return in_transaction_ = true, Result<void>();
+  if (is_one_of(words[0], {"multi"})) {
+    in_transaction_ = true;
+    return {};
+  }
   if (is_one_of(words[0], {"exec"})) {
     for (const Queued& one : std::exchange(queued_, {})) {
       COTERIE_CHECK(pass_on(std::vector<std::string_view>(one.words.begin(), one.words.end())));
@@ -145,7 +148,10 @@ Result<void> Replay::pass_on(Words words) {
   }
   if (role_.of_files && leave_out(words)) return {};
   if (db_ >= state::databases && !is_of_any_db(name)) {
-    if (role_.force) return ++report_.commands_left_out, Result<void>();
+    if (role_.force) {
+      ++report_.commands_left_out;
+      return {};
+    }
     return fail(Fault::refused,
                 fmt::format("the source writes to database {}, and Coterie has only 0 to 15. With "
                             "--accept-loss such writes are left out",

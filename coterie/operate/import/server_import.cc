@@ -401,7 +401,10 @@ Result<void> ServerImport::compare() {
   if (!replays_.empty())
     to_place = [this](size_t i, const StreamPlace& place) { return catch_up_with(i, place); };
   Result<Comparison> comparison = compare_with_server(source_, to_place, target_, options_);
-  if (comparison) return report_.comparison = *std::move(comparison), Result<void>();
+  if (comparison) {
+    report_.comparison = *std::move(comparison);
+    return {};
+  }
   const Error& error = comparison.error();
   if (error.fault != Fault::refused) return std::unexpected(error);
   return fail(error.fault, "while comparing (which --compare never leaves out): " + error.message);

@@ -17,8 +17,10 @@ namespace {
 bool survey_library(const RdbItem& item, Survey& survey) {
   uint64_t steps_left = UINT32_MAX;
   if (item.name.size() <= script::Limits::source_bytes_max &&
-      state::Library::load(item.name, steps_left))
-    return ++survey.libraries, true;
+      state::Library::load(item.name, steps_left)) {
+    ++survey.libraries;
+    return true;
+  }
   survey.obstacles["function libraries that Coterie cannot load"].add(
       std::string_view(item.name).substr(0, item.name.find('\n')), 0);
   return false;
@@ -26,9 +28,14 @@ bool survey_library(const RdbItem& item, Survey& survey) {
 
 bool survey_key(const RdbItem& item, const Examination& found, int64_t expired_ms, Survey& survey) {
   if (found.is_empty) return false;
-  if (item.deadline_ms <= expired_ms) return ++survey.expired, false;
-  if (!found.obstacle.empty())
-    return survey.obstacles[found.obstacle].add(item.name, item.db), false;
+  if (item.deadline_ms <= expired_ms) {
+    ++survey.expired;
+    return false;
+  }
+  if (!found.obstacle.empty()) {
+    survey.obstacles[found.obstacle].add(item.name, item.db);
+    return false;
+  }
   ++survey.keys;
   survey.bytes += found.bytes;
   survey.storable_bytes += found.storable_bytes;

@@ -81,7 +81,8 @@ class ValueWriter {
         break;
       case ValueType::sorted_set:
         value.sorted_set().visit(0, [&](state::ScoredView one) {
-          return gather("ZADD", {fmt::format("{}", one.score), one.member}), true;
+          gather("ZADD", {fmt::format("{}", one.score), one.member});
+          return true;
         });
         break;
       case ValueType::hash:
@@ -232,7 +233,9 @@ void add_stream_to(Digest& digest, const state::Stream& stream) {
     group.last_delivered.add_to(digest);
     group.pending().visit(0, [&](const state::PendingEntry& pending) {
       if (!stream.entries.find(pending.id)) return true;  // Redis 7 drops it when it is claimed
-      return pending.id.add_to(digest), digest.add(pending.consumer.view()), true;
+      pending.id.add_to(digest);
+      digest.add(pending.consumer.view());
+      return true;
     });
     return true;
   });

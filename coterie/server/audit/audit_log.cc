@@ -32,7 +32,10 @@ size_t bytes_of_lines(const std::deque<std::string>& lines) {
 
 // False: the file does not hold them.
 bool keep_spare_lines(const std::string& path, const std::deque<std::string>& lines) {
-  if (lines.empty()) return std::remove(path.c_str()), true;
+  if (lines.empty()) {
+    std::remove(path.c_str());
+    return true;
+  }
   std::string text;
   for (const std::string& line : lines) text.append(line) += '\n';
   return os::replace_durably(path, text, {::geteuid(), ::getegid(), 0600, true}).error == 0;
@@ -112,7 +115,11 @@ Result<void> AuditLog::close() {
   const bool closed =
       shared_->changed.wait_for(lock, closing_patience, [this] { return shared_->closed; });
   lock.unlock();
-  closed ? writer_.join() : writer_.detach();
+  if (closed) {
+    writer_.join();
+  } else {
+    writer_.detach();
+  }
   const uint64_t missing = queued_ - written() + lost_ - lost_reported_;
   std::string cause = problem();
   if (missing == 0 && cause.empty()) return {};

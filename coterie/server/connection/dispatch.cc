@@ -95,8 +95,14 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
   if (client.info().bounded_reads) [[unlikely]] {
     if (const auto stopped = services.bounded_reads().stop_read(client)) return *stopped;
   }
-  if (opens_cursor) return open_cursor(services, client, command, args), Outcome::done;
-  if (reports_time) return search_with_time(services, client, command, args), Outcome::done;
+  if (opens_cursor) {
+    open_cursor(services, client, command, args);
+    return Outcome::done;
+  }
+  if (reports_time) {
+    search_with_time(services, client, command, args);
+    return Outcome::done;
+  }
   pipeline.defer_read(command, args);
   if (avoids_log) pipeline.decide_reads(Route::read);
   return Outcome::done;
@@ -153,8 +159,10 @@ Outcome dispatch(Services& services, Client& client, const CommandDefinition& co
 Outcome dispatch_audited(Services& services, Client& client, const CommandDefinition& command,
                          Words words) {
   Audit& audit = *services.settings().audit;
-  if (const std::string_view error = audit.dispatching(client, command, words); !error.empty())
-    return refuse_request(client, error), Outcome::done;
+  if (const std::string_view error = audit.dispatching(client, command, words); !error.empty()) {
+    refuse_request(client, error);
+    return Outcome::done;
+  }
   const Outcome outcome = dispatch(services, client, command, words);
   audit.dispatched(client, outcome == Outcome::held);
   return outcome;
@@ -170,7 +178,11 @@ void queue_in_transaction(Services& services, Client& client, const CommandDefin
   const Words args = words.subspan(command.name_words);
   if (is_local(command)) {
     const auto queue = local_part(command).queue;
-    queue != nullptr ? queue(services, transaction, words) : transaction.queue_local(words);
+    if (queue != nullptr) {
+      queue(services, transaction, words);
+    } else {
+      transaction.queue_local(words);
+    }
   } else {
     transaction.queue_state(command, args);
   }

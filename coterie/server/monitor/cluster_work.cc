@@ -48,7 +48,11 @@ void join_reports(std::vector<AgedReport> reports, WorkView& view) {
     const state::SlotSet slots = state::slot_set_of(work->slots);
     const bool overlaps = (counted & slots).any();
     view.age_ms = age_ms;
-    overlaps ? view.counting.push_back(work->group) : view.totals.add(work->sums);
+    if (overlaps) {
+      view.counting.push_back(work->group);
+    } else {
+      view.totals.add(work->sums);
+    }
     for (const WorkItem& item : work->items) {
       const auto kind = static_cast<size_t>(item.kind);
       if (kind >= work_kinds || (overlaps && counted[state::key_slot(item.key())]) ||

@@ -64,8 +64,11 @@ void Events::compare_node(const Reading& before, const Reading& after) {
   if (status.ready && !old.ready) say_of_itself(info, "is ready");
   if (!status.ready && old.ready) say_of_itself(error, "is not ready: " + status.not_ready_reason);
   if (status.divergence != old.divergence) {
-    status.divergence.empty() ? add(info, "The replicas agree again")
-                              : add(error, "Replicas differ: " + status.divergence);
+    if (status.divergence.empty()) {
+      add(info, "The replicas agree again");
+    } else {
+      add(error, "Replicas differ: " + status.divergence);
+    }
   }
   if (before.caught_up && status.feature_level.in_force > old.feature_level.in_force)
     add(info, fmt::format("Feature level {} is in force", status.feature_level.in_force));

@@ -171,8 +171,11 @@ void add_tiering(Families& out, const node::TieringStatus& tiering) {
   out.gauge("tiering_in_force", "1 if the data may outgrow memory.", tiering.in_force ? 1 : 0);
   for (const node::TieringFigure& figure : node::tiering_figures) {
     const std::string name = "tiering_" + std::string(figure.name);
-    figure.is_counter ? out.counter(name + "_total", figure.help, tiering.*figure.field)
-                      : out.gauge(name, figure.help, tiering.*figure.field);
+    if (figure.is_counter) {
+      out.counter(name + "_total", figure.help, tiering.*figure.field);
+    } else {
+      out.gauge(name, figure.help, tiering.*figure.field);
+    }
   }
 }
 

@@ -40,8 +40,10 @@ PackedRecord::Head PackedRecord::head() {
   if (tag == 0xcb) return {.number = bounded_number(std::bit_cast<double>(big_endian(8)))};
   if (tag >= 0xcc && tag <= 0xcf)
     return {.number = bounded_number(static_cast<double>(sized(0xcc, 1)))};
-  if (tag >= 0xd0 && tag <= 0xd3)
-    return sized(0xd0, 1), Head{};  // only negative ones are so packed
+  if (tag >= 0xd0 && tag <= 0xd3) {  // only negative ones are so packed
+    sized(0xd0, 1);
+    return Head{};
+  }
   if (tag >= 0xd9 && tag <= 0xdb) return {.text = take(sized(0xd9, 1))};
   if (tag == 0xdc || tag == 0xdd) return {.children = sized(0xdc, 2)};
   if (tag == 0xde || tag == 0xdf) return {.children = 2 * sized(0xde, 2), .is_map = true};

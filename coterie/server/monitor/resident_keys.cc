@@ -25,8 +25,11 @@ bool ResidentKeys::is_resident(Value value, const Want& want_leaves) {
   ++cost_;
   if (!value->is_stored() && !value->has_stored_leaves()) return true;
   const auto want = [&](WantedValues& values) {
-    value->is_stored() ? values.add(value->stored())
-                       : want_leaves(CollectionTrees::of(*value), values);
+    if (value->is_stored()) {
+      values.add(value->stored());
+    } else {
+      want_leaves(CollectionTrees::of(*value), values);
+    }
   };
   WantedValues needed;
   want(needed);

@@ -78,7 +78,11 @@ void ReportExchange::ask() {
   ticket_ = hub_.administration().ask_others(
       monitor::encode_request(cluster_.request(asked_at_ < watched_until_)),
       ClusterView::answer_timeout);
-  ticket_ == 0 ? take({}) : world_.want_turn();
+  if (ticket_ == 0) {
+    take({});
+  } else {
+    world_.want_turn();
+  }
 }
 
 void ReportExchange::take(const std::vector<Payload>& answers) {

@@ -35,8 +35,14 @@ Inbox::Arrival Inbox::take(uint64_t sequence, Payload&& payload, std::vector<Pay
 void Inbox::note_early(uint64_t sequence) {
   Range range{sequence, sequence};
   std::erase_if(ranges_, [&](const Range& other) {
-    if (other.last + 1 == sequence) return range.first = other.first, true;
-    if (other.first == sequence + 1) return range.last = other.last, true;
+    if (other.last + 1 == sequence) {
+      range.first = other.first;
+      return true;
+    }
+    if (other.first == sequence + 1) {
+      range.last = other.last;
+      return true;
+    }
     return false;
   });
   ranges_.insert(ranges_.begin(), range);

@@ -137,7 +137,12 @@ Told tell_outage(const RaftServiceOptions& options) {
     while (!condition()) {
       for (Client& client : clients) client.look(service);
       const Instant end = cluster.now() + glance;
-      cluster.run_until([&] { return story.look(cluster), false; }, glance);
+      cluster.run_until(
+          [&] {
+            story.look(cluster);
+            return false;
+          },
+          glance);
       cluster.advance(end - cluster.now());
     }
   };

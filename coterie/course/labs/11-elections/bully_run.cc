@@ -54,7 +54,10 @@ picture::Run tell_bully(size_t nodes) {
   picture::RunRecorder story(nodes);
   picture::record(simulator, story, bully_words);
   std::vector<NodeId> told(nodes);
-  const auto look = [&] { return tell_reigns(simulator, story, told), false; };
+  const auto look = [&] {
+    tell_reigns(simulator, story, told);
+    return false;
+  };
   look();
   simulator.run_for(milliseconds(20));
   simulator.crash(NodeId(nodes));

@@ -138,7 +138,12 @@ picture::Run tell(const Given& given, pbft::Lie lie, Place place) {
   cluster.submit(ann, "-80");
   if (with_ben) cluster.submit(ben, "-70");
   simulator.run_until(look, given.timeout * 4);
-  simulator.run_until([&] { return look(), false; }, Duration{simulator.now().ns / 4});
+  simulator.run_until(
+      [&] {
+        look();
+        return false;
+      },
+      Duration{simulator.now().ns / 4});
   return recorder.finish(simulator.now());
 }
 

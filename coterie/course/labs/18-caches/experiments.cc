@@ -74,7 +74,11 @@ class FarCopy {
     for (;;) {
       service_.run_to(std::min(end, service_.now() + exponential(random_, 1 / (reads + writes))));
       if (service_.now() == end) return;
-      random_.chance(reads / (reads + writes)) ? read() : write();
+      if (random_.chance(reads / (reads + writes))) {
+        read();
+      } else {
+        write();
+      }
     }
   }
 

@@ -132,7 +132,12 @@ picture::Run leader_diagram(const Replicated& replicated) {
   raft::RaftCluster& cluster = service.cluster();
   if (replicated.one_down) crash_follower(service);
   const auto watch_for = [&](Duration how_long) {
-    cluster.run_until([&] { return service.recorder().look(cluster), false; }, how_long);
+    cluster.run_until(
+        [&] {
+          service.recorder().look(cluster);
+          return false;
+        },
+        how_long);
   };
   service.recorder().begin(cluster);
   watch_for(replicated.service.timeout / 2);

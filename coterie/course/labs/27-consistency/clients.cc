@@ -52,7 +52,10 @@ class Clients {
   void wait() {
     while (open_ > 0) store_.run_until([this] { return open_ == 0; });
   }
-  checker::NamedHistory take() { return wait(), std::move(recorded_); }
+  checker::NamedHistory take() {
+    wait();
+    return std::move(recorded_);
+  }
 
  private:
   void note(checker::Operation& operation, const lab::Reply& reply) {

@@ -47,7 +47,11 @@ class Transfer {
         sender_(protection, PrivateKey(1).agree(PrivateKey(2).public_key(), 0)),
         receiver_(protection, PrivateKey(2).agree(PrivateKey(1).public_key(), 0)) {
     network_.on_receive([this](NodeId self, NodeId, const Packet& packet) {
-      self == eve ? at_eve(packet) : at_bank(packet);
+      if (self == eve) {
+        at_eve(packet);
+      } else {
+        at_bank(packet);
+      }
     });
   }
 

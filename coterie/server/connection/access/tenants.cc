@@ -217,8 +217,10 @@ std::string Tenants::user_refusal(Client& client, std::string_view user) {
   if (std::string error = source_refusal(client, user); !error.empty()) return error;
   const state::UserLimit* limit = user_limits_->find(user);
   if (limit == nullptr || limit->connections_max == 0 ||
-      connections_of(user) < static_cast<size_t>(limit->connections_max))
-    return join_user(client, user), std::string();
+      connections_of(user) < static_cast<size_t>(limit->connections_max)) {
+    join_user(client, user);
+    return std::string();
+  }
   ++counters_.refused_by_connection_limit;
   report(client.info().remote, user, "CONNECTIONS");
   return fmt::format(

@@ -19,11 +19,19 @@ class Outbox {
   }
   // These two go behind what is withheld. `bytes` are already in the client's protocol.
   void push(const Reply& message, resp::Protocol protocol) {
-    withholds() ? push_bytes(resp::convert(message, protocol)) : add(message, protocol);
+    if (withholds()) {
+      push_bytes(resp::convert(message, protocol));
+    } else {
+      add(message, protocol);
+    }
   }
   void push_bytes(const Payload& bytes) {
     if (awaits_reply()) return push_behind_reply(bytes);
-    withholds() ? withhold(bytes) : output_.add_bytes(bytes);
+    if (withholds()) {
+      withhold(bytes);
+    } else {
+      output_.add_bytes(bytes);
+    }
   }
   // These bytes, and all that are pushed after them, wait for the next add() or stop_awaiting_reply().
   void push_behind_reply(const Payload& bytes);

@@ -80,7 +80,11 @@ Outcome run_client_id(LocalCall& call) {
 
 Outcome run_client_getname(LocalCall& call) {
   const std::string& name = call.client.info().name;
-  name.empty() ? call.reply.null() : call.reply.bulk(name);
+  if (name.empty()) {
+    call.reply.null();
+  } else {
+    call.reply.bulk(name);
+  }
   return Outcome::done;
 }
 
@@ -332,7 +336,8 @@ Outcome pause_cluster(LocalCall& call, Pause::Mode mode, int64_t ms) {
   const bool is_busy = services.gateway().pending_bytes() > 0;
   if (call.is_asked_by_node()) {
     services.scheduler().prepare_pause(mode, ms);
-    return call.reply.bulk(is_busy ? "busy" : "idle"), Outcome::done;
+    call.reply.bulk(is_busy ? "busy" : "idle");
+    return Outcome::done;
   }
   if (const std::string_view error = cluster_pause_error(call); !error.empty())
     return call.refuse(error);

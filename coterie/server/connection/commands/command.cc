@@ -213,7 +213,11 @@ Outcome run_command_info(LocalCall& call) {
   call.reply.array(call.words.size() - 2);
   for (std::string_view name : call.words.subspan(2)) {
     const CommandDefinition* command = find_by_whole_name(name);
-    command != nullptr ? reply_info(call.reply, *command) : call.reply.null();
+    if (command != nullptr) {
+      reply_info(call.reply, *command);
+    } else {
+      call.reply.null();
+    }
   }
   return Outcome::done;
 }

@@ -23,7 +23,11 @@ void describe_follower(const Follower& follower, Instant now, ReplyBuilder& repl
   reply.bulk("state"), reply.bulk(complete_at ? "following" : "starting");
   reply.bulk("resumed"), reply.boolean(follower.has_resumed());
   reply.bulk("lag_ms");
-  complete_at ? reply.integer((now - *complete_at).ms()) : reply.null();
+  if (complete_at) {
+    reply.integer((now - *complete_at).ms());
+  } else {
+    reply.null();
+  }
   reply.bulk("losses"), reply.array(follower.losses().size());
   for (const std::string& line : follower.losses()) reply.bulk(line);
 }

@@ -91,7 +91,10 @@ Outcome run_hotkeys_start(LocalCall& call) {
 
 Outcome run_hotkeys_stop(LocalCall& call) {
   if (!ask_about_hot_keys(call)) return Outcome::held;
-  if (!tracks_hot_keys(call.services)) return call.reply.null(), Outcome::done;
+  if (!tracks_hot_keys(call.services)) {
+    call.reply.null();
+    return Outcome::done;
+  }
   call.services.recorder().hot_keys->stop(call.services.now().monotonic);
   return call.ok();
 }
@@ -161,9 +164,15 @@ Outcome run_hotkeys_get(LocalCall& call) {
   const auto answers = ask_about_hot_keys(call);
   if (!answers) return Outcome::held;
   HotKeySession* session = call.services.recorder().hot_keys.get();
-  if (session == nullptr) return call.reply.null(), Outcome::done;
+  if (session == nullptr) {
+    call.reply.null();
+    return Outcome::done;
+  }
   HotKeyFigures figures = session->figures();
-  if (call.is_asked_by_node()) return call.reply.bulk(to_wire(figures).view()), Outcome::done;
+  if (call.is_asked_by_node()) {
+    call.reply.bulk(to_wire(figures).view());
+    return Outcome::done;
+  }
   for (const std::string& answer : *answers) {
     if (const auto other = from_wire<HotKeyFigures>(Payload::copy_of(answer))) figures.add(*other);
   }

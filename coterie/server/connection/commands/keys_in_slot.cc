@@ -55,8 +55,11 @@ Outcome run_cluster_keys_in_slot(LocalCall& call) {
   if (state->keys_dropped()) return call.refuse(node::loading_snapshot_error);
   const auto keys = state->keys_in_slot(call.client.info().db, static_cast<uint16_t>(*slot),
                                         static_cast<uint64_t>(*count));
-  lists ? call.reply.array(keys.first.size())
-        : call.reply.integer(static_cast<int64_t>(keys.count));
+  if (lists) {
+    call.reply.array(keys.first.size());
+  } else {
+    call.reply.integer(static_cast<int64_t>(keys.count));
+  }
   for (std::string_view key : keys.first) call.reply.bulk(key);
   return Outcome::done;
 }

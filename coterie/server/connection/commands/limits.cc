@@ -136,7 +136,11 @@ Outcome run_coterie_quotas(LocalCall& call) {
     reply_named_text(call.reply, "name", quota->name);
     reply_named_text(call.reply, "prefix", quota->prefix);
     call.reply.bulk("db");
-    quota->db ? call.reply.integer(*quota->db) : call.reply.null();
+    if (quota->db) {
+      call.reply.integer(*quota->db);
+    } else {
+      call.reply.null();
+    }
     reply_named_number(call.reply, "limit", quota->bytes_max);
     reply_named_number(call.reply, "used", figures.used);
     reply_named_text(call.reply, "status", figures.status);

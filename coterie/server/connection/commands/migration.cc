@@ -69,8 +69,11 @@ Reply begin_export(Services& services, Client& client) {
   if (transfer.wants_keys && receiver_of_keys(services) != nullptr)
     return reply_error("TRYAGAIN this node is already sending an RDB file: wait, or ask another");
   const uint64_t seed = services.process().random_bits().value_or(state->applied().value);
-  transfer.wants_keys && state->data().shard != nullptr ? transfer.begin_relay(seed)
-                                                        : transfer.begin(state->data(), seed);
+  if (transfer.wants_keys && state->data().shard != nullptr) {
+    transfer.begin_relay(seed);
+  } else {
+    transfer.begin(state->data(), seed);
+  }
   if (!transfer.wants_keys || transfer.is_relayed()) return {};
   transfer.registration = services.durability().register_export([&client] { end_export(client); });
   if (transfer.has_pauses()) {

@@ -31,7 +31,11 @@ void confirm(Client& client, const SubscriptionKind& kind, std::string_view what
   ReplyBuilder out;
   out.push(3);
   out.bulk(what);
-  name != nullptr ? out.bulk(*name) : out.null();
+  if (name != nullptr) {
+    out.bulk(*name);
+  } else {
+    out.null();
+  }
   out.integer(kind.table == Subscription::shard_channel
                   ? count(Subscription::shard_channel)
                   : count(Subscription::channel) + count(Subscription::pattern));

@@ -217,7 +217,10 @@ Outcome run_coterie_shard(LocalCall& call) {
 Outcome run_coterie_prefixes(LocalCall& call) {
   Services& services = call.services;
   std::vector<PrefixCounts> counts{services.prefix_finder().counts(services.now().monotonic)};
-  if (call.is_asked_by_node()) return call.reply.bulk(to_wire(counts[0]).view()), Outcome::done;
+  if (call.is_asked_by_node()) {
+    call.reply.bulk(to_wire(counts[0]).view());
+    return Outcome::done;
+  }
   if (services.view().catalog() == nullptr) return call.refuse(not_in_cluster);
   const auto answers = services.other_nodes().inquire(call.client, {"coterie", "prefixes"});
   if (!answers) return Outcome::held;

@@ -128,7 +128,11 @@ void Follower::mark(Stage stage, std::vector<std::string> words) {
 void Follower::on_reply(node::Ticket ticket, const Reply& reply) {
   if (ticket != ticket_) return;
   ticket_ = 0;
-  is_error(reply) ? end(reply.view().substr(1, reply.size() - 3)) : enter(stage_);
+  if (is_error(reply)) {
+    end(reply.view().substr(1, reply.size() - 3));
+  } else {
+    enter(stage_);
+  }
 }
 
 uint64_t Follower::ask_for_round() {

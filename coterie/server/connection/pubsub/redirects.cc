@@ -48,7 +48,11 @@ void deliver_lists(Client& receiver, std::string_view lists) {
   parser.feed(lists);
   for (auto list = parser.next(); list && *list; list = parser.next()) {
     ReplyBuilder keys;
-    (*list)->is_null() ? keys.null() : keys.array((*list)->elements.size());
+    if ((*list)->is_null()) {
+      keys.null();
+    } else {
+      keys.array((*list)->elements.size());
+    }
     for (const resp::Value& key : (*list)->elements) keys.bulk(key.text);
     send_invalidation(receiver, keys.take(), true);
   }

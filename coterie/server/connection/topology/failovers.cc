@@ -185,7 +185,11 @@ bool Failovers::move_clients() {
       out.bulk("MOVING");
       out.integer(moving_number_);
       out.integer(moving_seconds);
-      listener.wants_endpoint ? out.bulk(target->address()) : out.null();
+      if (listener.wants_endpoint) {
+        out.bulk(target->address());
+      } else {
+        out.null();
+      }
       connection.deliver(resp::convert(out.take(), resp::Protocol::resp3));
     }
     any = any || listener.moving;

@@ -34,7 +34,11 @@ struct IncomingLinks::Connection : std::enable_shared_from_this<Connection> {
                  const ConnectionPtr self = shared_from_this();
                  // The poller does not know of plaintext that waits in the session.
                  do {
-                   peer ? links.receive_frames(self) : links.receive_preamble(self);
+                   if (peer) {
+                     links.receive_frames(self);
+                   } else {
+                     links.receive_preamble(self);
+                   }
                  } while (session && socket.is_open() && session->has_buffered_input());
                }),
         remote(std::move(the_remote)),
@@ -306,7 +310,11 @@ void IncomingLinks::welcome(const ConnectionPtr& connection, NodeId peer) {
     COTERIE_COVERAGE_MARK("peer's newer connection replaces its older");
     const ConnectionPtr replaced = older->second;
     const std::string reason = "a newer one replaces it";
-    acceptor_ ? retire(replaced, reason) : close(replaced, reason);
+    if (acceptor_) {
+      retire(replaced, reason);
+    } else {
+      close(replaced, reason);
+    }
   }
   bool resumed = false;
   if (const auto retired = retired_.extract(peer)) {

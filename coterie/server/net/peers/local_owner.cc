@@ -20,8 +20,11 @@ void copy_host(const Endpoint& from, void* to) {
   sockaddr_in v4{};
   std::memcpy(&v6, from.data(), sizeof v6);
   std::memcpy(&v4, from.data(), sizeof v4);
-  from.is_v6() ? std::memcpy(to, &v6.sin6_addr, sizeof v6.sin6_addr)
-               : std::memcpy(to, &v4.sin_addr, sizeof v4.sin_addr);
+  if (from.is_v6()) {
+    std::memcpy(to, &v6.sin6_addr, sizeof v6.sin6_addr);
+  } else {
+    std::memcpy(to, &v4.sin_addr, sizeof v4.sin_addr);
+  }
 }
 
 // Of the socket at `local` that is connected to `remote`.

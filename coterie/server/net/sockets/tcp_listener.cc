@@ -167,7 +167,11 @@ void TcpListener::accept_from(int socket) {
     Descriptor accepted(::accept4(socket, remote.data(), &size, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (accepted.is_open()) {
       const auto refusal = filter_ ? filter_(address_text(accepted.fd(), remote)) : std::nullopt;
-      refusal ? turn_away(accepted.fd(), *refusal) : on_accepted_(std::move(accepted), remote);
+      if (refusal) {
+        turn_away(accepted.fd(), *refusal);
+      } else {
+        on_accepted_(std::move(accepted), remote);
+      }
     } else if (errno == EAGAIN) {
       return;
     } else if (errno != ECONNABORTED && errno != EPROTO && errno != EINTR) {

@@ -116,8 +116,11 @@ void Group::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsh
 void Group::publish(const state::Published& message) {
   if (diverted_) {
     const state::StateData& data = replica_->state().data();
-    data.shard != nullptr ? diverted_(message, data.applied, data.shard->messages_followed)
-                          : diverted_(message, data.applied, {});
+    if (data.shard != nullptr) {
+      diverted_(message, data.applied, data.shard->messages_followed);
+    } else {
+      diverted_(message, data.applied, {});
+    }
   } else if (message.sharded) {
     sink_.on_shard_published(message.channel, message.message);
   } else {

@@ -84,7 +84,10 @@ class Group : public GroupPort {
   // node was started with a keyring, and `keys` is not null
   virtual void set_keys(const std::shared_ptr<const store::Keyring>& keys);
   // As Erasure::ask, done_ms and waits_for. The first returns whether the group needs a turn for it.
-  bool erase(int64_t request_ms) { return erasure_.ask(request_ms), erasure_.has_work(); }
+  bool erase(int64_t request_ms) {
+    erasure_.ask(request_ms);
+    return erasure_.has_work();
+  }
   int64_t erased_ms() const;
   std::string_view erasure_waits_for() const { return erasure_.waits_for(); }
   void set_ceiling_of_node(NodeCeiling ceiling);  // its limit of memory has changed

@@ -32,7 +32,11 @@ Payload BackupCopy::next(size_t bytes) {
   std::optional<Payload> data;
   if (source_) {
     data = source_->next(bytes);
-    data ? source_->release_sent_keys() : source_.reset();
+    if (data) {
+      source_->release_sent_keys();
+    } else {
+      source_.reset();
+    }
     values_.go_on();
     is_ready(bytes);
   }

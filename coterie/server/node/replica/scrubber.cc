@@ -46,7 +46,11 @@ void Scrubber::turn(bool is_saving, Instant now) {
            std::ranges::count(damaged_, check.file, &store::FileCheck::file) > 0;
   };
   while (!round_.empty() && is_settled(round_.front())) round_.pop_front();
-  round_.empty() ? end_round(now) : read_next(now);
+  if (round_.empty()) {
+    end_round(now);
+  } else {
+    read_next(now);
+  }
 }
 
 Instant Scrubber::next_deadline() const {

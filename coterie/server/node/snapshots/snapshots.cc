@@ -228,7 +228,11 @@ bool Snapshots::work(size_t bytes_max) {
     made_bytes_ += source.work_bytes() - work_before;
     if (piece->empty()) continue;
     making_->plain_bytes += piece->size();
-    making_->compressed ? compress(*std::move(piece)) : making_->writer.append(*std::move(piece));
+    if (making_->compressed) {
+      compress(*std::move(piece));
+    } else {
+      making_->writer.append(*std::move(piece));
+    }
   }
   if (done_bytes >= bytes_max) return true;
   making_->current_bytes += making_->source->key_bytes() + making_->source->kept_bytes();
@@ -272,7 +276,11 @@ void Snapshots::finish_making() {
       if (*alive) made(std::move(file), point);
     });
   };
-  values_ != nullptr && !making_->writer.failed() ? values_->when_durable(finish) : finish({});
+  if (values_ != nullptr && !making_->writer.failed()) {
+    values_->when_durable(finish);
+  } else {
+    finish({});
+  }
 }
 
 void Snapshots::made(Result<store::SnapshotFile> file, const raft::SnapshotPoint& point) {

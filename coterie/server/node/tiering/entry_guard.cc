@@ -142,7 +142,11 @@ auto EntryGuard::readable_hashes(const state::State& state, const Entry& entry)
     bytes += listed.emplace_back(hash.key()).size();
     return --left > 0 && bytes < listed_bytes_max;
   });
-  is_any_cold ? expiring_.fetch() : expiring_.clear();
+  if (is_any_cold) {
+    expiring_.fetch();
+  } else {
+    expiring_.clear();
+  }
   are_due_hashes_lost_ = is_any_lost && !is_any_cold && listed.empty();
   if (!is_any_cold && store_.damaged().empty()) return std::nullopt;
   return listed;

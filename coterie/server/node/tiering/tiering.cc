@@ -186,7 +186,10 @@ void Tiering::begin_sweep_if_due(const state::State& state, Instant now) {
 bool Tiering::sweep(state::Keyspace& keyspace, Instant now) {
   using enum state::ValueSweep::Outcome;
   const bool loads = sweep_->goal() == state::ValueSweep::Goal::load;
-  if (loads == stores_) return sweep_.reset(), true;
+  if (loads == stores_) {
+    sweep_.reset();
+    return true;
+  }
   const uint64_t changed = bytes_above(keyspace.footprint().unstored, unstored_after_step_);
   if (store_.files().is_behind() || (now < sweep_at_ && changed < sweep_step_bytes / 4))
     return false;

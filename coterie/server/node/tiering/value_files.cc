@@ -73,7 +73,11 @@ void ValueFiles::scan(ValueFile& file) {
       continue;
     }
     file.is_damaged |= !piece;
-    piece ? whole.append(piece->view()) : whole.append(std::string(size, '\0'));
+    if (piece) {
+      whole.append(piece->view());
+    } else {
+      whole.append(std::string(size, '\0'));
+    }
     at += size;
   }
   const Payload bytes = whole.take();

@@ -61,7 +61,11 @@ bool SubscriberRelay::update(GroupId group, Copy& copy, Instant now) {
       !(copy.begun && is_counted(group, copy.session))) {
     copy.next_try_at = now + relay_retry_interval;
     // The group's status may merely be old, and an empty report finds that out.
-    std::exchange(copy.begun, true) ? send(group, {"change"}) : send_all(group);
+    if (std::exchange(copy.begun, true)) {
+      send(group, {"change"});
+    } else {
+      send_all(group);
+    }
   }
   return (copy.begun && copy.calls == 0) || copy.has_failed || outages_.is_down(group);
 }

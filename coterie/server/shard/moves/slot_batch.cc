@@ -44,7 +44,11 @@ SlotBatch::SlotBatch(Groups& groups, Coordinator& coordinator, Source& source,
   names_ = std::move(source.names[plan.to]);
   if (names_ == nullptr || !names_->has_same_target())
     names_ = std::make_unique<NameTransfer>(groups, plan.to, piece_work_);
-  plan.from == plan.to ? lock() : begin_import();
+  if (plan.from == plan.to) {
+    lock();
+  } else {
+    begin_import();
+  }
 }
 
 SlotBatch::~SlotBatch() {
@@ -84,7 +88,11 @@ void SlotBatch::on_begun(const GroupReply<uint64_t>& reply) {
   // Where every commit is slow, a handover would otherwise fail before it gets more time.
   patience_ = std::clamp((now() - begun_at_) * 8, patience_, patience_ * 8);
   has_import_ = reply.is_ok();
-  reply.is_ok() ? begin_round() : end(reason_in_reply(reply.bytes));
+  if (reply.is_ok()) {
+    begin_round();
+  } else {
+    end(reason_in_reply(reply.bytes));
+  }
 }
 
 void SlotBatch::begin_round() {

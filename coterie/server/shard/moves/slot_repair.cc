@@ -94,7 +94,11 @@ void SlotRepair::on_locked(const Attempt::LockResult& result) {
   // This node may have lost the lead, and its map must have every handover that the groups have.
   call_ = catch_up_with(groups_, state::control_group, [this, owned](const Response& reply) {
     call_ = 0;
-    is_error(reply) ? give_up() : commit(owned);
+    if (is_error(reply)) {
+      give_up();
+    } else {
+      commit(owned);
+    }
   });
 }
 
