@@ -15,7 +15,7 @@
 // (docs/decisions/0032-once-and-fence-without-end.md). Up to level 4 a client that leaves is forgotten. A
 // client whose replies take more than half of their room loses its own before any other client does.
 //
-// Users share the table (docs/decisions/0069-shares-of-users.md): room for replies and clients is taken
+// Users share the table (docs/decisions/0048-limits-and-quotas.md): room for replies and clients is taken
 // from the user who has the most, and each user may retire some names into buckets that others have
 // filled.
 #pragma once
