@@ -1,6 +1,5 @@
 # The tests come in tiers, so that `./dev test` builds and installs only what it runs (docs/internals/testing/duration.md). The target tier_NAME builds
-# what a tier needs. Tests carry the name of their tier as a label; those without such a label belong to the tier `server`.
-set(COTERIE_TIERS server sweeps bugs long soak recipes data course browser frameworks packages engines pairs machines redis-suite)
+# what a tier of tiers.toml needs. Tests carry the name of their tier as a label; those without such a label belong to the tier `server`.
 
 # Puts the targets and tests of this folder, and of those below it, into a tier.
 function(coterie_tier name)
@@ -14,7 +13,7 @@ function(coterie_move_to_tier name)
   set_property(TEST ${MOVED_TESTS} APPEND PROPERTY LABELS ${name})
 endfunction()
 
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sweeps.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sweeps.txt ${CMAKE_CURRENT_LIST_DIR}/tiers.toml)
 
 # Gives the discovered tests of a GoogleTest program its name and the other arguments as labels, and puts those in sweeps.txt into their tier.
 # gtest_discover_tests can pass on only one label.
@@ -59,19 +58,20 @@ endfunction()
 
 # To be called once, when all targets are known.
 function(coterie_define_tiers)
-  foreach(tier ${COTERIE_TIERS})
-    add_custom_target(tier_${tier})
-    add_dependencies(tier_${tier} coterie coterie-transfer)
+  file(STRINGS ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/tiers.toml lines REGEX "^(.tiers[.]|targets = )")
+  foreach(line ${lines})
+    if(line MATCHES "^.tiers[.](.*).$")
+      set(tier ${CMAKE_MATCH_1})
+      add_custom_target(tier_${tier})
+      add_dependencies(tier_${tier} coterie coterie-transfer)
+    elseif(line MATCHES "\"(.*)\"")
+      string(REPLACE " " ";" targets ${CMAKE_MATCH_1})
+      add_dependencies(tier_${tier} ${targets})
+    endif()
   endforeach()
   coterie_add_folder_to_tiers(${PROJECT_SOURCE_DIR})
-  foreach(tier sweeps long soak recipes course browser packages machines)
-    add_dependencies(tier_${tier} coterie-tools)
-  endforeach()
   get_property(programs_with_sweeps GLOBAL PROPERTY COTERIE_PROGRAMS_WITH_SWEEPS)
   add_dependencies(tier_sweeps ${programs_with_sweeps})
-  add_dependencies(tier_soak clock_shim)
-  add_dependencies(tier_long clock_shim replay)
-  add_dependencies(tier_engines state_test connection_test object_store_test disk_shim)
   if(TARGET labs_wasm)
     add_dependencies(tier_browser labs_wasm)
     add_dependencies(tier_packages labs_wasm)

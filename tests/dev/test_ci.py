@@ -2,9 +2,11 @@
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
+import tomllib
 import unittest
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
@@ -20,8 +22,8 @@ exit "${CODE:-8}"
 class ContinuousIntegration(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (self.root / ".ci").mkdir()
-        shutil.copy(SOURCE / ".ci/run", self.root / ".ci")
+        for folder in (".ci", "cmake", "devtools"):
+            shutil.copytree(SOURCE / folder, self.root / folder)
         (self.root / "dev").write_text(DEV)
         (self.root / "dev").chmod(0o755)
         self.git("init")
@@ -52,6 +54,21 @@ class ContinuousIntegration(unittest.TestCase):
         self.assertEqual([self.run_ci()[0] for _ in range(3)], [["test --tier soak"], ["test --tier pairs"], []])
         self.change_server(4)
         self.assertEqual(len(self.run_ci()[0]), 1)
+
+    def test_a_file_makes_only_the_tiers_due_that_name_it(self):
+        head = self.git("rev-parse", "HEAD")
+        (self.root / ".ci/green").write_text(f"data {head}\npairs {head}\n")
+        (self.root / "tests/pairs").mkdir(parents=True)
+        (self.root / "tests/pairs/new.py").touch()
+        self.git("add", "tests")
+        self.assertEqual(self.run_ci()[0], ["test --tier pairs"])
+
+    def test_the_record_of_passes_and_the_manual_have_every_tier(self):
+        table = tomllib.loads((SOURCE / "cmake/tiers.toml").read_text())
+        taking_turns = {name for name, row in (table["tiers"] | table["turns"]).items() if "affected_by" in row}
+        self.assertEqual(set((SOURCE / ".ci/green").read_text().split()[::2]), taking_turns)
+        page = (SOURCE / "docs/internals/testing/duration.md").read_text().partition("\n## ")[0]
+        self.assertCountEqual(re.findall(r"^\| `(.+?)` \|", page, re.MULTILINE), [*table["tiers"], "sanitizers"])
 
     def test_every_failure_is_reported(self):
         tiers, summary = self.run_ci(1, FAILING="test|.*asan")

@@ -23,15 +23,18 @@ class TwoCommands(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copy(SOURCE / "dev", self.root)
+        for folder in ("devtools", "cmake"):
+            shutil.copytree(SOURCE / folder, self.root / folder)
+        (self.root / "bin").mkdir()
         for name in ("dpkg-query", "cmake", "ninja", "ctest"):
-            (self.root / name).write_text(TOOL)
-            (self.root / name).chmod(0o755)
+            (self.root / "bin" / name).write_text(TOOL)
+            (self.root / "bin" / name).chmod(0o755)
         os.mkfifo(self.root / "gate")
 
     def start(self, verb, held_at="", **more):
         """Returns the lines of its output, among which are the steps that it reaches."""
         reading, writing = os.pipe()
-        variables = {"PATH": f"{self.root}:{os.environ['PATH']}", "HOME": str(self.root), "GATE": str(self.root / "gate"), "STEPS": str(writing)}
+        variables = {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "HOME": str(self.root), "GATE": str(self.root / "gate"), "STEPS": str(writing)}
         process = subprocess.Popen([self.root / "dev", verb], env=variables | more | {"HELD_AT": held_at}, stdout=writing, stderr=writing,
                                    pass_fds=[writing])
         os.close(writing)

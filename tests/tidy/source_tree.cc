@@ -16,8 +16,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view folders[] = {"coterie", "cli",   "tests", "bench", "examples",
-                                        "docs",    "cmake", "dist",  ".ci",   "python"};
+constexpr std::string_view folders[] = {"coterie", "cli",  "tests", "bench",  "examples", "docs",
+                                        "cmake",   "dist", ".ci",   "python", "devtools"};
 constexpr std::string_view endings[] = {".h",       ".cc",      ".c",   ".py",   ".sh",
                                         ".md",      ".cmake",   ".js",  ".toml", ".json",
                                         ".service", ".example", ".cfg", ".txt",  ".tsv"};
