@@ -15,8 +15,7 @@ from collections.abc import Callable
 import redis
 
 import servers
-from beside_redis import RedisServer
-from harness import BINARY, wait_until
+from harness import BINARY, RedisServer, wait_until
 from loads import LOADS, Figures, Load, bench_command, lasting, output_of
 from record import append, command_line
 from runner import medians, parser_for

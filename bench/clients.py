@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from beside_redis import request
+from harness import encode
 from record import record
 from runner import parser_for
 from servers import resident_bytes_of, started
@@ -26,7 +26,7 @@ def connect(port: int) -> socket.socket:
 
 def ask(client: socket.socket, *words: bytes) -> None:
     """For commands that are answered with one line."""
-    client.sendall(request(list(words)))
+    client.sendall(encode(*list(words)))
     reply = client.recv(100)
     assert reply.startswith((b"+", b":")), reply
 

@@ -11,8 +11,8 @@ import subprocess
 from collections.abc import Callable, Iterator
 
 import servers
-from beside_redis import Wire, request
-from harness import wait_until
+from beside_redis import TypedWire
+from harness import encode, wait_until
 from loads import Load, redis_benchmark
 from record import record
 from runner import median_ratio, parser_for, take_turns
@@ -117,7 +117,7 @@ def fill(port: int, data: bytes) -> None:
     subprocess.run(["redis-cli", "-p", str(port), "--pipe"], input=data, stdout=subprocess.DEVNULL, check=True)
 
 
-def used_memory(wire: Wire) -> int:
+def used_memory(wire: TypedWire) -> int:
     for _ in range(500):  # a node frees large values in steps, one with each entry
         wire.ask("DEL nothing")
     return int(wire.ask("INFO memory").split("used_memory:")[1].split("\\")[0])
@@ -125,7 +125,7 @@ def used_memory(wire: Wire) -> int:
 
 def memory_of(port: int, data: bytes) -> int:
     fill(port, data)
-    with contextlib.closing(Wire(port)) as wire:
+    with contextlib.closing(TypedWire(port)) as wire:
         wait_until(lambda: "rdb_bgsave_in_progress:0" in wire.ask("INFO persistence"), "the end of a snapshot, which holds on to the data")
         full = used_memory(wire)
         wire.ask("FLUSHALL")
@@ -145,7 +145,7 @@ def compare_memory(case: Case, data: bytes) -> None:
 def compare_speed(case: Case, data: bytes, rounds: int, scale: float) -> None:
     with node_and_redis() as ports:
         for port in ports:
-            fill(port, data + request([b"SCRIPT", b"LOAD", SCRIPT.encode()]))
+            fill(port, data + encode(*[b"SCRIPT", b"LOAD", SCRIPT.encode()]))
         for command, thousands in case.commands.items():
             requests = max(round(thousands * 1000 * scale), CLIENTS * PIPELINE)
             if command.startswith("ZPOP"):  # the members must last
@@ -171,7 +171,7 @@ def main() -> None:
             continue
         random.seed(1)
         case.count *= max(arguments.more_data, 1)
-        data = b"".join(request(case.data(i).encode().split()) for i in range(case.count))
+        data = b"".join(encode(*case.data(i).encode().split()) for i in range(case.count))
         if case.has_memory:
             compare_memory(case, data)
         if case.commands and arguments.rounds > 0:

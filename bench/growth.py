@@ -15,8 +15,7 @@ import threading
 import time
 
 import servers
-from harness import Background, Node, wait_until
-from heap_load import resident_bytes
+from harness import Background, Node, resident_bytes, wait_until
 from record import record
 from runner import parser_for
 

@@ -15,8 +15,7 @@ import time
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from harness import Node
-from heap_load import bulk
+from harness import Node, bulk
 from loads import Figures, Load, lasting
 from record import command_line, record
 from runner import medians, parser_for

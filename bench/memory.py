@@ -18,8 +18,8 @@ from collections.abc import Iterable, Iterator
 import redis
 
 import servers
-from harness import BINARY, Cluster, wait_until
-from heap_load import SIZES, HeapLoad, bulk, resident_bytes, send_all
+from heap_load import SIZES, HeapLoad, send_all
+from harness import BINARY, Cluster, bulk, resident_bytes, wait_until
 from record import command_line, record
 from runner import parser_for
 from tiering import add_limit_options

@@ -11,10 +11,7 @@ from contextlib import ExitStack, closing, contextmanager
 
 import redis
 
-from beside_redis import RedisServer
-from etcd_cluster import EtcdCluster
-from harness import BINARY, Cluster, free_ports, wait_until
-from secured import use_tls
+from harness import BINARY, Cluster, EtcdCluster, RedisServer, free_ports, use_tls, wait_until
 
 SYNC_ALWAYS = ("--appendonly", "yes", "--appendfsync", "always")
 Route = Callable[[int], int]  # from a server's port to the one through which the other servers reach it

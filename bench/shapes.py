@@ -10,8 +10,7 @@ import random
 import socket
 from collections.abc import Callable, Iterator
 
-from beside_redis import request
-from harness import Node
+from harness import Node, encode
 from large_collections import in_order_of_hashes
 from record import command_line, record
 from runner import parser_for
@@ -87,7 +86,7 @@ def fill(node: Node, requests: Requests, bytes_max: int) -> int:
             sizes: list[int] = []
             batch = bytearray()
             for words, size in requests:
-                batch += request(words)
+                batch += encode(*words)
                 sizes.append(size)
                 if len(batch) >= 500_000:
                     break

@@ -9,9 +9,8 @@ import statistics
 import time
 
 import servers
-from harness import Cluster, Node, free_ports, wait_until
 from loads import LOADS, Figures, Load, coterie_bench, lasting, output_of, redis_benchmark
-from metrics_page import metrics
+from harness import Cluster, Node, free_ports, metrics, wait_until
 from record import append, command_line
 from runner import median_ratio, medians, parser_for, take_turns
 from servers import cluster_seconds, processor_seconds, resident_bytes_of

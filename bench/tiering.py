@@ -21,8 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 import redis
 
 import servers
-from harness import Node, free_ports, wait_until
-from heap_load import resident_bytes
+from harness import Node, free_ports, resident_bytes, wait_until
 from loads import Figures, Load, coterie_bench, lasting
 from record import command_line, record
 from runner import median_ratio, medians, parser_for, take_turns

@@ -8,10 +8,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 import servers
-from harness import Cluster
 from loads import APPLICATIONS, DATA_TYPES, LOADS, Load, coterie_bench, fill, measure
 from runner import parser_for
-from secured import use_tls
+from harness import Cluster, use_tls
 
 
 @contextmanager

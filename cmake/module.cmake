@@ -164,3 +164,9 @@ function(coterie_shim name)
   target_link_options(${name} PRIVATE -fno-sanitize=all)
   set_target_properties(${name} PROPERTIES PREFIX "")
 endfunction()
+
+# coterie_python_test(NAME ARGUMENT...): a test that uses the harness of real processes. The arguments are for tests/run.
+function(coterie_python_test name)
+  add_test(NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/run ${ARGN})
+  set_tests_properties(${name} PROPERTIES ENVIRONMENT_MODIFICATION COTERIE_BINARY=set:${CMAKE_BINARY_DIR}/coterie)
+endfunction()

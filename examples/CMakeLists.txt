@@ -1,5 +1,5 @@
 # Each .cc is a program of its own that shows some algorithms at work; what it prints stands in the .txt beside it, and a test
-# compares. The Python ones need a running cluster: tests/e2e/test_examples.py.
+# compares. The Python ones need a running cluster: tests/e2e/manual/test_examples.py.
 coterie_tier(course)
 file(GLOB programs CONFIGURE_DEPENDS *.cc)
 foreach(program ${programs})

@@ -5,7 +5,6 @@ if(NOT COTERIE_LABS)
 endif()
 
 foreach(name processes bad_input)
-  add_test(NAME algorithm.${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-  set_tests_properties(algorithm.${name} PROPERTIES TIMEOUT 600
-                       ENVIRONMENT "COTERIE_BINARY=${CMAKE_BINARY_DIR}/coterie;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/e2e")
+  coterie_python_test(algorithm.${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
+  set_tests_properties(algorithm.${name} PROPERTIES TIMEOUT 600)
 endforeach()

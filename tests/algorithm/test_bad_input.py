@@ -6,7 +6,6 @@ import re
 import resource
 import socket
 import struct
-import unittest
 
 from algorithm_case import AlgorithmCase
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -141,7 +140,3 @@ class BadInput(AlgorithmCase):
         self.assertNotIn("executed", node.text)
         send(signed(9, 3, start + signed(3, 4, vote)))
         node.see("executed 1: no-op")
-
-
-if __name__ == "__main__":
-    unittest.main()

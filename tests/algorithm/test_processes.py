@@ -4,7 +4,6 @@ import os
 import random
 import re
 import signal
-import unittest
 
 from algorithm_case import AlgorithmCase
 
@@ -141,7 +140,3 @@ class Processes(AlgorithmCase):
         self.assertEqual(list(self.dir.iterdir()), [])
         for pid in pids:
             self.assertRaises(ProcessLookupError, os.kill, pid, 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

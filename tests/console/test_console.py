@@ -8,7 +8,6 @@ import os
 import pathlib
 import re
 import shutil
-import subprocess
 import sys
 import tempfile
 import types
@@ -19,8 +18,7 @@ import redis
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS / "e2e"), str(TESTS / "picture")]
 from browser import Browser  # noqa: E402
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports_for_up, wait_until  # noqa: E402
-from logins import get  # noqa: E402
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports_for_up, get, run_program, wait_until  # noqa: E402
 
 WIDE, NARROW = (1280, 1000), (360, 780)
 MARKUP = "<img src=x onerror=document.title='run'><b>"
@@ -88,10 +86,7 @@ class Console(ClusterTest):
         return self.page.run(f"[...document.querySelectorAll('#tasks [data-kind={kind}] b')].map(one => parseInt(one.textContent))")
 
     def zoned(self, zones, flags=(), shards=0):
-        cluster = self.cluster(len(zones), ["--fsync", "never", *flags], start=False, shards=shards)
-        for node, zone in zip(cluster.nodes, zones):
-            node.flags = ["--zone", zone]
-        return cluster.start()
+        return self.cluster(len(zones), ["--fsync", "never", *flags], shards=shards, zones=zones)
 
     def look(self, name):
         """On each screen and in each scheme, everything fits and can be read."""
@@ -142,9 +137,7 @@ class Console(ClusterTest):
         self.look("lost-group")
 
     def test_every_node_shows_the_same_cluster(self):
-        cluster = self.cluster(3, ["--fsync", "never"], start=False)
-        cluster[3].flags = ["--witness"]
-        cluster.start()
+        cluster = self.cluster(3, ["--fsync", "never"], witness=3)
         replica = cluster.join(read_replica=True)
         writer = cluster.leader().client()
         for number in range(1234):
@@ -177,8 +170,7 @@ class Console(ClusterTest):
         folder, port = self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")), free_ports_for_up()
 
         def coterie(line):
-            subprocess.run([os.path.abspath(BINARY), *line.split()], cwd=folder, env={**os.environ, "COTERIE_URL": ""}, check=True, capture_output=True,
-                           stdin=subprocess.DEVNULL, timeout=2 * PATIENCE_S)
+            run_program(BINARY, *line.split(), cwd=folder, env={**os.environ, "COTERIE_URL": ""}, code=0)
 
         self.addCleanup(coterie, "down")
         coterie(f"up --detach --relay --port {port} -- --fsync never")
@@ -289,10 +281,8 @@ class Console(ClusterTest):
         self.look("twenty")
 
     def test_a_cluster_through_its_failures(self):
-        cluster = self.cluster(start=False)
-        for node, zone in zip(cluster.nodes, ("north", "south", "west")):
-            node.flags = ["--zone", zone]
-        leader = cluster.start().leader()
+        cluster = self.cluster(zones=("north", "south", "west"))
+        leader = cluster.leader()
         node, other = cluster.followers()
         client = node.client()
 

@@ -15,8 +15,7 @@ import redis
 
 from runtime import SOURCE, Host, ImageTest, enter_own_namespaces, run
 from chart import DOMAIN, RELEASE, TOOLS, WITNESS, Release, hooks, only, require_tools, tool_environment
-from certificates import Authority
-from harness import BINARY, Background, wait_until
+from harness import BINARY, Authority, Background, wait_until
 
 sys.path.insert(0, str(SOURCE / "tests/engines"))
 import s3_servers  # noqa: E402

@@ -6,8 +6,7 @@ import socket
 import unittest
 
 from runtime import Host, ImageTest, enter_own_namespaces, run
-from beside_redis import RedisServer
-from harness import PATIENCE_S, wait_until
+from harness import PATIENCE_S, RedisServer, wait_until
 import redis
 
 

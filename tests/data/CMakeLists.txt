@@ -4,13 +4,11 @@ if(NOT TARGET coterie)
   return()
 endif()
 coterie_tier(data)
-set(environment
-  COTERIE_BINARY=$<TARGET_FILE:coterie> COTERIE_SOURCE=${PROJECT_SOURCE_DIR} COTERIE_ENGINES=${COTERIE_ENGINES} PYTHONDONTWRITEBYTECODE=1
-  PYTHONPATH=${PROJECT_SOURCE_DIR}/python:${PROJECT_SOURCE_DIR}/tests/e2e)
+set(environment COTERIE_ENGINES=${COTERIE_ENGINES} PYTHONPATH=${PROJECT_SOURCE_DIR}/python)
 
 file(GLOB python_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
 foreach(path ${python_tests})
   get_filename_component(name ${path} NAME_WE)
-  add_test(NAME data.${name} COMMAND /usr/bin/python3 ${path})
+  coterie_python_test(data.${name} ${path})
   set_tests_properties(data.${name} PROPERTIES LABELS slow TIMEOUT 900 SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
 endforeach()

@@ -11,7 +11,7 @@ import tempfile
 
 import coterie
 import harness
-from certificates import Authority
+from harness import Authority
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PASSWORD = "s3cret, w@rd/%41"
@@ -30,7 +30,7 @@ def need(module):
     """Goes on in the Python that has the engines, or else skips the test."""
     python = pathlib.Path(os.environ.get("COTERIE_ENGINES", "/nonexistent")) / "data/bin/python"
     if python.exists() and not python.samefile(sys.executable):
-        os.execv(python, [str(python), *sys.argv])
+        os.execv(python, [str(python), *sys.orig_argv[1:]])
     if importlib.util.find_spec(module) is None or (module == "pyspark" and not shutil.which("java")):
         print(f"skipped: {module} or what it needs is not installed; ./dev test --tier data installs it")
         sys.exit(77)

@@ -9,19 +9,16 @@ import random
 import shlex
 import shutil
 import subprocess
-import tempfile
 
 import harness
-from harness import wait_until
+from harness import BINARY, ROOT, wait_until
 
-SOURCE = pathlib.Path(os.environ["COTERIE_SOURCE"])
-BINARY = os.path.abspath(harness.BINARY)
 PATIENCE_S = 200
 HANG = "tail -f /dev/null"
 
 
 def example(name):
-    return shlex.quote(str(SOURCE / "examples/mapreduce" / name))
+    return shlex.quote(str(ROOT / "examples/mapreduce" / name))
 
 
 WORDS, SUM = f"awk -f {example('words.awk')}", f"awk -f {example('sum.awk')}"
@@ -45,8 +42,6 @@ def once(action, task, of="map", mark="happened"):
 
 class JobTest(harness.ClusterTest):
     def setUp(self):
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="coterie-mapreduce-")).resolve()
-        self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
         # All processes of the test's jobs inherit JOB_MARK.
         self.environment = {**{name: value for name, value in os.environ.items() if name != "COTERIE_URL"}, "JOB_MARK": f"{self.folder}.", "LC_ALL": "C"}
         self.started_by = []
@@ -60,9 +55,8 @@ class JobTest(harness.ClusterTest):
     def start(self, *flags, output="out"):
         """Unless the flags say otherwise, a loaded machine neither starts second copies nor loses the lock."""
         calm = [f"{name}={value}" for name, value in (("--backup-after", "0"), ("--lease", "3m")) if name not in flags]
-        driver = subprocess.Popen([*self.started_by, BINARY, "mapreduce", "--json", "--output", output, *calm, *map(str, flags)], cwd=self.folder,
-                                  env=self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        self.addCleanup(lambda: (driver.kill(), driver.wait(), driver.stdout.close(), driver.stderr.close()))
+        driver = self.spawn(*self.started_by, BINARY, "mapreduce", "--json", "--output", output, *calm, *flags, cwd=self.folder, env=self.environment,
+                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.last_driver = driver
         return driver
 

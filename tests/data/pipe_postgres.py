@@ -3,9 +3,7 @@
 import functools
 import itertools
 import os
-import pathlib
 import subprocess
-import tempfile
 
 from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
 from postgres import Postgres
@@ -26,9 +24,6 @@ class PipeTest(ClusterTest):
         self.database = f"test{next(_numbers)}"
         self.server.sql(f"CREATE DATABASE {self.database}")
         self.to = self.server.url(self.database)
-        folder = tempfile.TemporaryDirectory(prefix="coterie-pipe-")
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
 
     def sql(self, statements, parameters=None):
         return self.server.sql(statements, parameters, self.database)
@@ -43,7 +38,7 @@ class PipeTest(ClusterTest):
         return ["--from", "user:*", "--url", ",".join(node.url() for node in cluster.nodes)]
 
     def _command(self, table, flags, to):
-        return [os.path.abspath(BINARY), "pipe", "--to", to or self.to, "--table", table, *flags]
+        return [BINARY, "pipe", "--to", to or self.to, "--table", table, *flags]
 
     def pipe(self, table, *flags, to=None, code=0):
         """Runs a pipe to its end, and returns all that it has printed."""
@@ -53,11 +48,7 @@ class PipeTest(ClusterTest):
         return done.stdout
 
     def start_pipe(self, table, *flags, to=None):
-        with open(self.folder / "pipes.log", "ab") as log:
-            process = subprocess.Popen(self._command(table, flags, to), cwd=self.folder, env=ENVIRONMENT, stdout=log, stderr=log)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(*self._command(table, flags, to), cwd=self.folder, env=ENVIRONMENT, log=self.folder / "pipes.log")
 
     def log(self):
         return (self.folder / "pipes.log").read_text()[-3000:]

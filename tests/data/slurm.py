@@ -43,7 +43,7 @@ def isolate():
     if os.environ.get("COTERIE_ISOLATED") != str(os.getpid()):
         if subprocess.run(["unshare", "-nu", "true"], capture_output=True).returncode != 0:
             return False
-        os.execvpe("unshare", ["unshare", "-nu", sys.executable, *sys.argv], {**os.environ, "COTERIE_ISOLATED": str(os.getpid())})
+        os.execvpe("unshare", ["unshare", "-nu", sys.executable, *sys.orig_argv[1:]], {**os.environ, "COTERIE_ISOLATED": str(os.getpid())})
     socket.sethostname("localhost")
     set_flags, set_address, up = 0x8914, 0x8916, 1
     with socket.socket() as control:

@@ -235,4 +235,3 @@ class Workers(FramesTest):
 
 if __name__ == "__main__":
     dask.config.set({"distributed.comm.timeouts.connect": "120s"})
-    unittest.main()

@@ -1,7 +1,5 @@
 """A change feed on real nodes, read by a client that knows only XREAD."""
 
-import unittest
-
 import redis
 
 from harness import Background, ClusterTest, wait_until
@@ -74,7 +72,3 @@ class FeedTest(ClusterTest):
         self.assertEqual(client.xlen("changes"), 0)
         node.client().set("k", "v")
         self.assertEqual(wait_until(lambda: listener.get_message(timeout=0.1), "the invalidation")["data"], ["changes"])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,11 +2,10 @@
 
 import os
 import pathlib
-import subprocess
 import sys
 import unittest
 
-from harness import ClusterTest, in_threads
+from harness import ClusterTest, in_threads, run_program
 
 REDIS_PY_7 = pathlib.Path(os.environ.get("COTERIE_ENGINES", "")) / "redis-py/bin/python"
 
@@ -15,9 +14,7 @@ class JsonClients(ClusterTest):
     def use_interface(self, python, *protocols):
         node = self.cluster(1)[1]
         for protocol in protocols:
-            ran = subprocess.run([python, pathlib.Path(__file__).with_name("json_client.py"), str(node.resp_port), str(protocol)],
-                                 capture_output=True, text=True, timeout=120)
-            self.assertEqual(ran.returncode, 0, ran.stderr)
+            run_program(python, pathlib.Path(__file__).with_name("json_client.py"), node.resp_port, protocol, code=0)
 
     def test_debians_redis_py(self):
         self.use_interface(sys.executable, 2)
@@ -49,7 +46,3 @@ class JsonClients(ClusterTest):
         written = {f"writer{writer}": {"seen": list(range(rounds)), "last": rounds - 1} for writer in range(writers)}
         for node in cluster.nodes:
             self.assertEqual(node.client().json().get("user:1"), {**user, "total": writers * rounds, **written})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,9 +4,9 @@ import collections
 import random
 import re
 import subprocess
-import unittest
 
-from mapreduce_jobs import BINARY, SOURCE, SUM, WORDS, JobTest, example, text, word_counts
+from mapreduce_jobs import SOURCE, SUM, WORDS, JobTest, example, text, word_counts
+from harness import BINARY
 
 
 class Examples(JobTest):
@@ -128,7 +128,3 @@ class Contract(JobTest):
                                (["--address", "x"], "need --engine"), (["--timeout", "soon"], "--timeout"), (["--split-size", "99999999999T"], "1K to 1T")]:
             with self.subTest(flags):
                 self.assertIn(message, self.fails(64, "--input", "in", "--mapper", "cat", *flags))
-
-
-if __name__ == "__main__":
-    unittest.main()

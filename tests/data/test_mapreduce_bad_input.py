@@ -5,7 +5,6 @@ import gzip
 import lzma
 import os
 import subprocess
-import unittest
 
 from mapreduce_jobs import SUM, WORDS, JobTest, text, word_counts
 
@@ -147,7 +146,3 @@ class Programs(JobTest):
         self.write("in", b"b\na\n")
         self.run_job("--input", "in", "--mapper", "head -c -1", "--reducer", "head -c -1")
         self.assertEqual(self.parts(), [b"a\nb\n"])
-
-
-if __name__ == "__main__":
-    unittest.main()

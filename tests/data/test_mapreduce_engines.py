@@ -8,8 +8,8 @@ import subprocess
 import unittest
 
 import slurm
-from harness import wait_until
-from mapreduce_jobs import HANG, PATIENCE_S, SUM, WORDS, JobTest, once, text
+from mapreduce_jobs import HANG, SUM, WORDS, JobTest, once, text
+from harness import PATIENCE_S, wait_until
 
 PYTHON = pathlib.Path(os.environ.get("COTERIE_ENGINES", ""), "data/bin/python").absolute()
 IS_ISOLATED = __name__ == "__main__" and slurm.isolate()
@@ -98,7 +98,3 @@ class Engines(JobTest):
         self.assertIn("pip install pyspark", self.fails(69, *self.job(), "--engine", "spark", "--python", "./bare"))
         self.environment["PATH"] = str(self.folder)
         self.assertIn("install Slurm's client programs", self.fails(69, *self.job(), "--engine", "slurm"))
-
-
-if __name__ == "__main__":
-    unittest.main()

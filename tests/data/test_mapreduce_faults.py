@@ -5,10 +5,9 @@ import json
 import os
 import random
 import signal
-import unittest
 
-from harness import wait_until
-from mapreduce_jobs import HANG, PATIENCE_S, SUM, WORDS, JobTest, once, text, word_counts
+from mapreduce_jobs import HANG, SUM, WORDS, JobTest, once, text, word_counts
+from harness import PATIENCE_S, wait_until
 
 COUNTED = "echo reporter:counter:test,tasks,1 >&2; "
 
@@ -189,7 +188,3 @@ class Drivers(FaultTest):
         rows = dict(line.split(b"\t") for line in self.parts()[0].splitlines())
         self.assertEqual(json.loads(rows.pop(b"user:hash")), {"name": "a\tb"})
         self.assertEqual(rows, {b"user:%d" % number: b"%d" % number for number in range(500)} | {rb"user:a\tb": rb"c\nd\\" + b"\xff"})
-
-
-if __name__ == "__main__":
-    unittest.main()

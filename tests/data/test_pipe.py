@@ -11,12 +11,10 @@ import subprocess
 import sys
 import tempfile
 import threading
-import unittest
 
 import redis
-from harness import BINARY, Background, ClusterTest, wait_until
+from harness import BINARY, ROOT, Background, ClusterTest, run_program, wait_until
 
-SOURCE = pathlib.Path(os.environ.get("COTERIE_SOURCE", "."))
 USERS = ("--from", "user:*")
 MIRROR = (*USERS, "--to-prefix", "copy:")
 READERS = {b"string": ["GET"], b"hash": ["HGETALL"], b"list": ["LRANGE", 0, -1], b"set": ["SMEMBERS"], b"zset": ["ZRANGE", 0, -1, "WITHSCORES"],
@@ -57,17 +55,12 @@ class PipeTest(ClusterTest):
         return [BINARY, "pipe", "--url", self.url, *map(str, words)]
 
     def pipe(self, *words, code=0):
-        done = subprocess.run(self.command(words), capture_output=True, text=True, timeout=300, cwd=self.directory)
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        done = run_program(*self.command(words), timeout=300, cwd=self.directory, code=code)
         return done.stdout + done.stderr
 
     def start(self, *words):
-        process = subprocess.Popen(self.command(["--json", *words]), stdout=subprocess.PIPE, text=True,
-                                   preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))  # a shell's & would have it ignored
-        self.addCleanup(process.stdout.close)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(*self.command(["--json", *words]), stdout=subprocess.PIPE, text=True,
+                          preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))  # a shell's & would have it ignored
 
     def following(self, *words):
         process = self.start(*words)
@@ -334,17 +327,11 @@ class Logs(PipeTest):
 
     def test_the_examples_of_the_page(self):
         """Runs the lines that begin with a prompt and need no PostgreSQL, and compares their output."""
-        page = (SOURCE / "docs/data/pipe.md").read_text()
-        functions = f"coterie() {{ {shlex.quote(os.path.abspath(BINARY))} \"$@\"; }}; redis-cli() {{ command redis-cli -u {self.url} \"$@\"; }}; "
+        page = (ROOT / "docs/data/pipe.md").read_text()
+        functions = f"coterie() {{ {shlex.quote(BINARY)} \"$@\"; }}; redis-cli() {{ command redis-cli -u {self.url} \"$@\"; }}; "
         examples = [block for block in page.split("\n\n") if block.startswith("    $ ") and "postgresql://" not in block]
         self.assertGreater(len(examples), 3)
         for example in "".join(f"\n{block}" for block in examples).split("\n    $ ")[1:]:
             command, *shown = example.replace("redis-cli -p 7379", "redis-cli").split("\n    ")
-            done = subprocess.run(["bash", "-c", functions + command], cwd=self.directory, env={**os.environ, "COTERIE_URL": self.url},
-                                  capture_output=True, text=True, timeout=300)
-            self.assertEqual(done.returncode, 0, command + done.stderr)
+            done = run_program("bash", "-c", functions + command, cwd=self.directory, env={**os.environ, "COTERIE_URL": self.url}, timeout=300, code=0)
             self.assertEqual(done.stdout.splitlines(), shown, command)
-
-
-if __name__ == "__main__":
-    unittest.main()

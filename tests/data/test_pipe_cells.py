@@ -10,7 +10,6 @@ import resource
 import signal
 import subprocess
 import tarfile
-import unittest
 from pathlib import Path
 
 from harness import BINARY
@@ -23,7 +22,7 @@ RELEASED = Path(__file__).parents[1] / "released/8722409/file_pipes.tar.xz"  # i
 class CellTest(PipeTest):
     def run_pipe(self, *flags, code=0, given=b"", **variables):
         """Returns its messages."""
-        done = subprocess.run([os.path.abspath(BINARY), "pipe", *flags], cwd=self.folder, env=ENVIRONMENT | variables, input=given, capture_output=True,
+        done = subprocess.run([BINARY, "pipe", *flags], cwd=self.folder, env=ENVIRONMENT | variables, input=given, capture_output=True,
                               timeout=LONG_PATIENCE_S, check=False)
         self.assertEqual(done.returncode, code, done.stderr)
         return done.stderr.decode()
@@ -294,4 +293,3 @@ class RoundTrip(CellTest):
 
 if __name__ == "__main__":
     skip_without_postgres()
-    unittest.main()

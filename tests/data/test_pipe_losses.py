@@ -1,7 +1,6 @@
 """A pipe's exit code 0 means that everything has arrived (docs/data/pipe.md)."""
 import json
 import signal
-import unittest
 
 from harness import wait_until
 from test_pipe import MIRROR, USERS, PipeTest, records_in
@@ -136,7 +135,3 @@ class OwnCsv(PipeTest):
         for prefix, flags, phone in ("a:", (), b"'+49 30"), ("b:", ("--from-format", "part"), b"+49 30"):
             self.pipe("--from", "moved.csv", "--to-prefix", prefix, "--key-field", "id", *flags)
             self.assertEqual(self.client.hget(prefix + "1", "phone"), phone)
-
-
-if __name__ == "__main__":
-    unittest.main()

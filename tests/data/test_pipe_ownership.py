@@ -1,7 +1,6 @@
 """A pipe changes only what it owns, says what a restart removes, and can copy without leaving anything behind."""
 import json
 import shutil
-import unittest
 
 from test_pipe import MIRROR, USERS, PipeTest, records_in
 
@@ -156,7 +155,3 @@ class Ownership(PipeTest):
         for words in ((*rows, "--snapshot"), (*MIRROR, "--dry-run"), (*MIRROR, "--snapshot", "--feed-size", 9),
                       (*USERS, "--to", self.url.replace("redis:", "rediss:"), "--to-key", "key.pem")):
             self.assertIn("needs", self.pipe(*words, code=64))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,14 +4,12 @@ import contextlib
 import itertools
 import json
 import random
-import select
-import socket
 import subprocess
-import unittest
+import threading
 
 import redis
 
-from harness import Background
+from harness import Background, Forwarder
 from pipe_postgres import LONG_PATIENCE_S, PipeTest
 from postgres import skip_without_postgres
 
@@ -62,35 +60,26 @@ def orders_file(rows):
     return "\n".join(["id,item,price", *lines, ""]), sum(n % 1009 not in bad for n in range(1, rows + 1))
 
 
-class CommitCutter:
-    """A proxy that cuts the connection at a pipe's commits: by turns, one never arrives and one is never answered."""
+class CommitCutter(Forwarder):
+    """Cuts the connection at a pipe's commits: by turns, one never arrives and one is never answered."""
 
-    def __init__(self, port):
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.target = ("127.0.0.1", port)
-        self.commits = 0
+    commits = 0
 
-    def serve(self, stop):
-        with self.listener:
-            while not stop.is_set():
-                if select.select([self.listener], [], [], 0.1)[0]:
-                    with contextlib.suppress(OSError), self.listener.accept()[0] as client, socket.create_connection(self.target) as server:
-                        self._forward(client, server)
+    def _watchers(self):
+        has_committed = threading.Event()
 
-    def _forward(self, client, server):
-        for end in (client, server):
-            end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        while True:
-            sender = select.select([client, server], [], [])[0][0]
-            if not (data := sender.recv(1 << 20)):
-                return
-            if sender is client and data.endswith(b"; COMMIT\0"):
+        def on_request(data):
+            if data.endswith(b"; COMMIT\0"):
                 self.commits += 1
-                if self.commits % 2 == 0:
-                    server.sendall(data)
-                    server.recv(1 << 20)
-                return
-            (server if sender is client else client).sendall(data)
+                if self.commits % 2:
+                    raise ConnectionAbortedError
+                has_committed.set()
+
+        def on_reply(_):
+            if has_committed.is_set():
+                raise ConnectionAbortedError
+
+        return on_request, on_reply
 
 
 class InterruptedPipeTest(PipeTest):
@@ -226,8 +215,8 @@ class InterruptedPipeTest(PipeTest):
         flags = self.load_clean(12_000)
         self.sql(ORDERS.format("orders", ""))
         cutter = CommitCutter(self.server.port)
-        to = self.to.replace(f":{self.server.port}/", f":{cutter.listener.getsockname()[1]}/")
-        with Background(cutter.serve):
+        to = self.to.replace(f":{self.server.port}/", f":{cutter.port}/")
+        with contextlib.closing(cutter):
             self.pipe("orders", *flags, "--patience", "10m", to=to)
         self.assertGreaterEqual(cutter.commits, 4)
         self.assert_same_result("orders", "id")
@@ -235,4 +224,3 @@ class InterruptedPipeTest(PipeTest):
 
 if __name__ == "__main__":
     skip_without_postgres()
-    unittest.main()

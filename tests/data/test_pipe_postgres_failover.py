@@ -6,7 +6,6 @@ import shutil
 import socket
 import struct
 import subprocess
-import unittest
 
 from harness import Background
 from pipe_postgres import PipeTest
@@ -89,4 +88,3 @@ class FailoverTest(PipeTest):
 
 if __name__ == "__main__":
     skip_without_postgres()
-    unittest.main()

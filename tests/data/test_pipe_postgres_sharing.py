@@ -1,5 +1,4 @@
 """A pipe shares its database with other pipes, with the user's rows, and with publications."""
-import unittest
 
 from pipe_postgres import LONG_PATIENCE_S, PipeTest
 from postgres import skip_without_postgres
@@ -62,4 +61,3 @@ class SharingTest(PipeTest):
 
 if __name__ == "__main__":
     skip_without_postgres()
-    unittest.main()

@@ -4,18 +4,16 @@ import datetime
 import gzip
 import json
 import os
-import pathlib
 import random
 import re
 import subprocess
-import unittest
 from decimal import Decimal
 
-from harness import BINARY
+from harness import BINARY, ROOT
 from pipe_postgres import ENVIRONMENT, LONG_PATIENCE_S, PipeTest
 from postgres import PROGRAMS, skip_without_postgres
 
-DOCS = pathlib.Path(__file__).parents[2] / "docs/data"
+DOCS = ROOT / "docs/data"
 
 
 class MirrorTest(PipeTest):
@@ -159,7 +157,7 @@ class MirrorTest(PipeTest):
 
     def test_the_examples_of_the_pages(self):
         """Each block of commands is run, and must print the lines that it shows."""
-        (self.folder / "coterie").symlink_to(os.path.abspath(BINARY))
+        (self.folder / "coterie").symlink_to(BINARY)
         environment = ENVIRONMENT | {"PATH": f"{self.folder}:{PROGRAMS}:{os.environ['PATH']}", "COTERIE_URL": self.nodes[1].url(), "DB": self.to,
                                      "PSQLRC": os.devnull}
         for page in ("pipe-postgresql.md", "pipe-files.md"):
@@ -293,4 +291,3 @@ class FileTest(PipeTest):
 
 if __name__ == "__main__":
     skip_without_postgres()
-    unittest.main()

@@ -1,16 +1,14 @@
 """Pipes that earlier versions have begun continue from their checkpoints. Each tests/released/*/pipes.tar.xz has a node's data, folders and a
-dump of PostgreSQL. `test_pipe_released.py --make FOLDER` writes one with the program that COTERIE_BINARY names.
+dump of PostgreSQL. `tests/run tests/data/test_pipe_released.py --make FOLDER` writes one with the program that COTERIE_BINARY names.
 The pipes of 8722409 store the same as those of version 0.3."""
 import contextlib
 import json
-import os
 import pathlib
 import subprocess
 import sys
 import tarfile
-import unittest
 
-from harness import BINARY, Cluster, wait_until
+from harness import Cluster, coterie, wait_until
 from pipe_postgres import ENVIRONMENT, PipeTest, shared_server
 from postgres import PROGRAMS, skip_without_postgres
 
@@ -32,9 +30,8 @@ def add(cluster, number):
 
 
 def run(cluster, database, words, code=0):
-    done = subprocess.run([os.path.abspath(BINARY), "pipe", "--url", cluster[1].url(), "--once", "--json", *words.replace("DB", database).split()],
-                          cwd=cluster.directory / "pipes", env=ENVIRONMENT, capture_output=True, text=True, timeout=300)
-    assert done.returncode == code, f"{words}: {done.stderr}"
+    done = coterie("pipe", "--url", cluster[1].url(), "--once", "--json", *words.replace("DB", database).split(), cwd=cluster.directory / "pipes",
+                   env=ENVIRONMENT, timeout=300, code=code)
     return json.loads(done.stdout.splitlines()[-1]), done.stderr
 
 
@@ -98,6 +95,4 @@ class ReleasedTest(PipeTest):
 if __name__ == "__main__":
     skip_without_postgres()
     if sys.argv[1:2] == ["--make"]:
-        make(pathlib.Path(sys.argv[2]))
-    else:
-        unittest.main()
+        sys.exit(make(pathlib.Path(sys.argv[2])))

@@ -4,15 +4,13 @@ import asyncio
 import os
 import random
 import re
-import subprocess
 import sys
 import threading
-import unittest
 
 import coterie
 import coterie.asyncio
 from frames_support import ROOT, FramesTest, shared_node
-from harness import wait_until
+from harness import run_program, wait_until
 
 ODD = b"\xff\x00 \r\n'\""
 VALUES = {b"k:string": ("string", ODD), b"k:empty": ("string", b""), b"k:hash": ("hash", {b"key": b"1", b"more": b"1", b"value": b"", ODD: ODD}),
@@ -228,7 +226,7 @@ class Failures(FramesTest):
 
 class Package(FramesTest):
     def run_python(self, program):
-        ran = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, env={**os.environ, "COTERIE_URL": shared_node().url()})
+        ran = run_program(sys.executable, "-c", program, env={**os.environ, "COTERIE_URL": shared_node().url()})
         return (ran.stdout + ran.stderr).strip()
 
     def test_the_engines_are_optional(self):
@@ -240,7 +238,3 @@ class Package(FramesTest):
     def test_the_example_of_the_page(self):
         example = re.search(r"```python\n(.*?)```", (ROOT / "docs/data/python-changes.md").read_text(), re.DOTALL)[1]
         self.assertEqual(self.run_python(example), example.rpartition("# ")[2].strip())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -12,12 +12,10 @@ import shlex
 import signal
 import subprocess
 import sys
-import unittest
 import urllib.request
 
-from harness import PATIENCE_S, Background, ClusterTest, free_ports, wait_until
+from harness import PATIENCE_S, ROOT, Background, ClusterTest, free_ports, wait_until
 
-ROOT = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2]))
 WEED = pathlib.Path(os.environ.get("COTERIE_ENGINES", "")) / "seaweedfs/bin/weed"
 PATIENCE = 4 * PATIENCE_S
 MASTER, FILER = "9333", "8888"
@@ -49,10 +47,7 @@ class LargeFiles(ClusterTest):
         wait_until(lambda: len(self.volumes_by_rack()) == 4, "four racks", PATIENCE, 0.1)
 
     def launch(self, words):
-        with open(self.folder / "log", "ab") as log:
-            process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", *words], cwd=self.folder, env=self.environment, stdout=log, stderr=log)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
+        process = self.spawn("setpriv", "--pdeathsig=KILL", *words, cwd=self.folder, env=self.environment, log=self.folder / "log")
         if words[1] == "volume":
             self.racks[next(word[6:] for word in words if word.startswith("-rack="))] = process
 
@@ -157,4 +152,3 @@ if __name__ == "__main__":
     if not WEED.exists():
         print(f"skipped: {WEED} is missing; ./dev test --tier data installs it")
         sys.exit(77)
-    unittest.main()

@@ -6,7 +6,6 @@ import os
 import signal
 import subprocess
 import sys
-import unittest
 
 from frames_support import ROOT, SPARK_ENVIRONMENT, FramesTest, need, shared_node, temporary_folder
 from harness import wait_until
@@ -71,7 +70,3 @@ class Fraud(FramesTest):
         self.client.xtrim("payments", len(payments) - BATCH, approximate=False)
         self.assertEqual(self.start("--until-idle").wait(PATIENCE_S), 0, (self.folder / "output").read_text())
         self.assertEqual(self.alerts(), expected)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,6 @@
 """How a feed or a stream is cut into batches for Spark, without starting Spark."""
 
 import json
-import unittest
 
 from frames_support import FramesTest, need
 
@@ -137,7 +136,3 @@ class Feeds(Source):
         self.client.hset("k:large", "n", 2)
         with self.assertRaisesRegex(coterie.BadValue, "'k:large'.*whole_bytes"):
             self.next({})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,16 +1,13 @@
 """Runs the commands of docs/data/sql.md against a node and a PostgreSQL of its own, and checks what the page says about the tables."""
 
 import os
-import pathlib
 import re
-import subprocess
-import unittest
 
-from harness import BINARY
+from harness import BINARY, ROOT, run_program
 from pipe_postgres import ENVIRONMENT, LONG_PATIENCE_S, PipeTest
 from postgres import PROGRAMS, skip_without_postgres
 
-PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/data/sql.md").read_text()
+PAGE = (ROOT / "docs/data/sql.md").read_text()
 BLOCKS = re.findall(r"^```console\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
 
 
@@ -19,7 +16,7 @@ class SqlPage(PipeTest):
         super().setUp()
         self.node = self.cluster(1)[1]
         self.client = self.node.client()
-        (self.folder / "coterie").symlink_to(os.path.abspath(BINARY))
+        (self.folder / "coterie").symlink_to(BINARY)
         self.environment = ENVIRONMENT | {"PATH": f"{self.folder}:{PROGRAMS}:{os.environ['PATH']}", "COTERIE_URL": self.node.url(), "DB": self.to,
                                           "PSQLRC": os.devnull}
 
@@ -28,9 +25,7 @@ class SqlPage(PipeTest):
         steps = re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)", block, re.MULTILINE)
         for command, shown in steps:
             command = command.replace("redis-cli -p 7379", f"redis-cli -e -p {self.node.resp_port}")
-            done = subprocess.run(["bash", "-eo", "pipefail", "-c", command], cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL,
-                                  capture_output=True, text=True, timeout=LONG_PATIENCE_S, check=False)
-            self.assertEqual(done.returncode, 0, f"{command}\n{done.stdout}{done.stderr}")
+            done = run_program("bash", "-eo", "pipefail", "-c", command, cwd=self.folder, env=self.environment, timeout=LONG_PATIENCE_S, code=0)
             if shown:
                 self.assertEqual(done.stdout, shown, command)
         return sum(1 for _, shown in steps if shown)
@@ -56,4 +51,3 @@ class SqlPage(PipeTest):
 
 if __name__ == "__main__":
     skip_without_postgres()
-    unittest.main()

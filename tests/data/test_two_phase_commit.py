@@ -3,8 +3,6 @@
 import contextlib
 import functools
 import json
-import os
-import pathlib
 import re
 import shlex
 import signal
@@ -15,7 +13,7 @@ import unittest
 
 import coterie
 import two_phase
-from harness import PATIENCE_S, Cluster, in_threads, wait_until
+from harness import PATIENCE_S, ROOT, Cluster, in_threads, run_program, wait_until
 from postgres import Postgres, psycopg2, skip_without_postgres
 from two_phase import HOUR, Bank
 
@@ -24,7 +22,6 @@ try:
 except ImportError:
     psycopg = None
 
-ROOT = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2]))
 SERVERS, CLUSTER = {}, Cluster(1)
 
 
@@ -222,8 +219,7 @@ class Programs(BankTest):
         return [sys.executable, "-m", "coterie.resolve", *words, "--url", CLUSTER[1].url()]
 
     def resolve(self, code, *words):
-        done = subprocess.run(self.command(*words), capture_output=True, text=True, timeout=4 * PATIENCE_S)
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        done = run_program(*self.command(*words), code=code)
         return done.stdout + done.stderr
 
     def test_the_resolver_shows_waits_finishes_and_doubts(self):
@@ -262,12 +258,10 @@ class Programs(BankTest):
             self.assertEqual((found, resolver.wait()), (True, 0))
 
     def test_the_example(self):
-        done = subprocess.run([sys.executable, ROOT / "examples/bank/bank_transfer.py", CLUSTER[1].url(), *(one.url() for one in SERVERS.values())],
-                              capture_output=True, text=True, timeout=8 * PATIENCE_S)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        done = run_program(sys.executable, ROOT / "examples/bank/bank_transfer.py", CLUSTER[1].url(), *(one.url() for one in SERVERS.values()),
+                           timeout=8 * PATIENCE_S, code=0)
         self.assertIn("500 refused", done.stdout)
 
 
 if __name__ == "__main__":
     skip_without_postgres()
-    unittest.main()

@@ -7,7 +7,7 @@ import unittest.mock
 
 import coterie
 import two_phase
-from harness import BINARY, Cluster, ClusterTest, wait_until
+from harness import BINARY, Cluster, ClusterTest, run_program, wait_until
 from postgres import skip_without_postgres
 from two_phase import Bank
 
@@ -157,7 +157,7 @@ class Faults(ClusterTest):
         bank.stopped(work, HALF_COMMITTED).end(signal.SIGKILL)
         node.kill()
         node.wipe()
-        subprocess.run([BINARY, "restore", "--from", place, "--data", node.data], check=True, capture_output=True)
+        run_program(BINARY, "restore", "--from", place, "--data", node.data, code=0)
         wait_until(node.start().ready, "the restored node")
         return before, after
 
@@ -200,4 +200,3 @@ class Faults(ClusterTest):
 
 if __name__ == "__main__":
     skip_without_postgres()
-    unittest.main()

@@ -4,16 +4,11 @@ import contextlib
 import itertools
 import random
 import threading
-import unittest
 import urllib.request
 
 import redis
 
-from harness import Background, ClusterTest, in_threads, wait_until
-
-
-def as_dict(words):
-    return dict(zip(words[::2], words[1::2]))
+from harness import Background, ClusterTest, as_dict, in_threads, wait_until
 
 
 def open_view(client, *options):
@@ -128,7 +123,3 @@ class ViewTest(ClusterTest):
             self.assertRegex(answer.read().decode(), r"(?m)^coterie_views_lost_total\S* 1$")
         client.execute_command("VIEW", "RENEW", view, "TTL", 100)
         wait_until(lambda: client.info("memory")["views_open"] == 0, "the end of the lease")
-
-
-if __name__ == "__main__":
-    unittest.main()

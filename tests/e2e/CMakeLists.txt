@@ -8,12 +8,12 @@ coterie_shim(clock_shim)
 # These files run without COTERIE_TOLERATED_SILENCE.
 set(usual_elections test_torture test_extreme_arguments test_stop test_bounded_loads test_labs_for_real)
 
-# The remaining arguments are for Python.
+# The remaining arguments are for tests/run.
 function(coterie_e2e_test name)
-  add_test(NAME e2e.${name} COMMAND /usr/bin/python3 ${ARGN})
+  coterie_python_test(e2e.${name} ${ARGN})
   set_tests_properties(e2e.${name} PROPERTIES
     LABELS "e2e;slow" TIMEOUT 900
-    ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_DISK_SHIM=$<TARGET_FILE:disk_shim>;COTERIE_CLOCK_SHIM=$<TARGET_FILE:clock_shim>;COTERIE_SOURCE=${CMAKE_SOURCE_DIR};COTERIE_NO_BUILD=1;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
+    ENVIRONMENT "COTERIE_DISK_SHIM=$<TARGET_FILE:disk_shim>;COTERIE_CLOCK_SHIM=$<TARGET_FILE:clock_shim>;COTERIE_NO_BUILD=1")
   if(NOT name IN_LIST usual_elections)
     set_property(TEST e2e.${name} APPEND PROPERTY ENVIRONMENT COTERIE_TOLERATED_SILENCE=3s)
   endif()
@@ -25,8 +25,8 @@ foreach(path ${e2e_tests})
   get_filename_component(name ${path} NAME_WE)
   file(STRINGS ${path} marks REGEX "^ *@long_test")
   if(marks)
-    coterie_e2e_test(${name} ${CMAKE_CURRENT_SOURCE_DIR}/run_part.py quick ${path})
-    coterie_e2e_test(${name}.long ${CMAKE_CURRENT_SOURCE_DIR}/run_part.py long ${path})
+    coterie_e2e_test(${name} --part quick ${path})
+    coterie_e2e_test(${name}.long --part long ${path})
     coterie_move_to_tier(long TESTS e2e.${name}.long)
   else()
     coterie_e2e_test(${name} ${path})

@@ -19,15 +19,12 @@ that Redis answers something else: a difference that the page differences-from-r
 import codecs
 import re
 import shlex
-import shutil
 import socket
-import subprocess
-import tempfile
 import unittest
 
 import redis
 
-from harness import PATIENCE_S, Cluster, free_ports, wait_until
+from harness import Cluster, RedisServer, Wire, encode, wait_until
 
 # Their order is each server's own: how many elements belong together.
 UNORDERED = {"KEYS": 1, "SMEMBERS": 1, "HKEYS": 1, "HVALS": 1, "HGETALL": 2, "CONFIG": 2}
@@ -36,48 +33,15 @@ UNORDERED = {"KEYS": 1, "SMEMBERS": 1, "HKEYS": 1, "HVALS": 1, "HGETALL": 2, "CO
 SERVERS_OWN = re.compile(r'(?<="version", )"[0-9.]+"|(?<="id", ):[0-9]+')
 
 
-class RedisServer:
-    """Debian's redis-server, or another program of its kind, on a free port, without files."""
-
-    def __init__(self, *flags: str, program: str = "redis-server") -> None:
-        self.directory = tempfile.mkdtemp(prefix="coterie-redis-")
-        self.port = free_ports(1)[0]
-        self.process = subprocess.Popen(
-            [program, "--port", str(self.port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no",
-             "--dir", self.directory, *flags], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-
-    def wait_ready(self) -> None:
-        with redis.Redis(port=self.port) as client:
-            wait_until(client.ping, "redis-server to answer")
-
-    def close(self):
-        self.process.kill()
-        self.process.wait()
-        shutil.rmtree(self.directory, ignore_errors=True)
-
-
 def words_of(text):
     return [codecs.escape_decode(word.encode())[0] for word in shlex.split(text.replace("\\", "\\\\"))]
 
 
-def request(words: list[bytes]) -> bytes:
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
-
-
-class Wire:
-    """A connection without a library: its replies are shown with their types."""
-
-    def __init__(self, port: int) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.input = self.socket.makefile("rb")
-
-    def close(self):
-        self.input.close()
-        self.socket.close()
+class TypedWire(Wire):
+    """A connection whose replies are shown with their types."""
 
     def ask(self, text: str) -> str:
-        self.socket.sendall(request(words_of(text)))
+        self.socket.sendall(encode(*words_of(text)))
         return self.reply(UNORDERED.get(text.split()[0].upper(), 0))
 
     def reply(self, together=0):
@@ -126,7 +90,7 @@ class Script:
         name = "a"
         if line[1:2] == ":":
             name, line = line[0], line[2:].strip()
-        wire = self.wires.get(name) or self.wires.setdefault(name, Wire(self.port))
+        wire = self.wires.get(name) or self.wires.setdefault(name, TypedWire(self.port))
         if not line:
             return wire.reply()
         if line == "end":
@@ -138,7 +102,7 @@ class Script:
         if line.startswith("<"):
             return wire.socket.sendall(codecs.escape_decode(line[1:].encode())[0])
         if line.endswith(" &"):
-            return wire.socket.sendall(request(words_of(line[:-2])))
+            return wire.socket.sendall(encode(*words_of(line[:-2])))
         if line.startswith("until "):
             command, wanted = line[6:].split(" = ")
             wait_until(lambda: wire.ask(command) == wanted, line, step_s=0.002)

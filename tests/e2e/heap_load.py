@@ -1,23 +1,14 @@
 """A load that fragments a heap: fill to the limit, delete nine tenths at random, and fill again with values of another size."""
 
 import itertools
-import pathlib
 import random
 
 import redis
 
+from harness import bulk
+
 SIZES = (100, 150, 200, 270, 330, 400, 460, 580, 700, 950, 1400, 1950, 2900, 3900, 7000, 13_000, 20_000)
 BATCH_BYTES = 100_000
-
-
-def resident_bytes(node, name="VmRSS") -> int:
-    """With "VmHWM", the most since its start."""
-    words = pathlib.Path(f"/proc/{node.process.pid}/status").read_text().split()
-    return 1024 * int(words[words.index(f"{name}:") + 1])
-
-
-def bulk(word):
-    return b"$%d\r\n%s\r\n" % (len(word), word)
 
 
 def send_all(client, requests):

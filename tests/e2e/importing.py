@@ -5,12 +5,10 @@ import json
 import pathlib
 import signal
 import subprocess
-import tempfile
 
 import redis
 
-from beside_redis import RedisServer
-from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, RedisServer, run_program, wait_until
 
 FAR_MS = 4_000_000_000_000
 APPEND_ONLY = ["--appendonly", "yes", "--appendfsync", "always"]
@@ -69,9 +67,8 @@ class Importer:
         test.stop_writers()
         self.log = test.folder / f"import-{len(list(test.folder.glob('import-*')))}.log"
         with open(self.log, "wb") as log:
-            self.process = subprocess.Popen([*started_by, BINARY, "import", "--from", str(source), "--url", f"redis://127.0.0.1:{node.resp_port}",
-                                             "--json", "--spool", test.folder, *flags], stdout=subprocess.PIPE, stderr=log)
-        test.addCleanup(self.kill)
+            self.process = test.spawn(*started_by, BINARY, "import", "--from", source, "--url", f"redis://127.0.0.1:{node.resp_port}", "--json",
+                                      "--spool", test.folder, *flags, stdout=subprocess.PIPE, stderr=log)
 
     def said(self):
         return self.log.read_text(errors="replace")
@@ -101,9 +98,6 @@ class Importer:
 class ImportTest(ClusterTest):
     program = "redis-server"
     source_clients = ()
-
-    def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-import-test-")))
 
     def redis(self, *flags, **options):
         """A server with the attributes `url` and `client`."""
@@ -151,8 +145,7 @@ class ImportTest(ClusterTest):
         program = self.program.replace("-server", "-cli")
         with contextlib.suppress(FileNotFoundError):
             (self.folder / "export.rdb").unlink()
-        return subprocess.run([program, "-p", str(node.resp_port), *(flags or ["--rdb"]), self.folder / "export.rdb"], capture_output=True, text=True,
-                              timeout=PATIENCE_S)
+        return run_program(program, "-p", node.resp_port, *(flags or ["--rdb"]), self.folder / "export.rdb")
 
     def open_export(self):
         return self.redis("--dir", self.folder, "--dbfilename", "export.rdb")

@@ -4,8 +4,7 @@ import functools
 import json
 import subprocess
 
-from harness import BINARY, wait_until
-from logins import get
+from harness import BINARY, get, wait_until
 
 HOUR_MS = 3_600_000
 KINDS = "queues", "schedules", "locks", "elections", "services", "breakers"

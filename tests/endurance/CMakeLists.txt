@@ -3,6 +3,6 @@ if(NOT TARGET coterie)
   return()
 endif()
 coterie_tier(pairs)
-add_test(NAME endurance.one_round COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_endurance.py)
+coterie_python_test(endurance.one_round ${CMAKE_CURRENT_SOURCE_DIR}/test_endurance.py)
 set_tests_properties(endurance.one_round PROPERTIES LABELS "e2e;slow" TIMEOUT 600
-  ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_NO_BUILD=1;PYTHONDONTWRITEBYTECODE=1")
+  ENVIRONMENT "COTERIE_NO_BUILD=1")

@@ -2,8 +2,7 @@
 
 import os
 
-from certificates import Authority
-from harness import Cluster
+from harness import Authority, Cluster
 
 ADDRESS_SPACE_BYTES = 768 << 20
 

@@ -2,9 +2,8 @@
 
 import shutil
 import signal
-import subprocess
 
-from harness import BINARY, wait_until
+from harness import coterie, wait_until
 
 
 def _crash(nodes, linger):
@@ -76,9 +75,7 @@ def rotate_key(cluster, _):
 def back_up(cluster, _):
     _other_leader(cluster)
     folder = cluster.directory / "backup"
-    done = subprocess.run([BINARY, "backup", "--plaintext", "--url", cluster.survivor.url(), "--to", folder, "--verify"],
-                          capture_output=True, text=True, timeout=300)
-    assert done.returncode == 0, done.stderr
+    coterie("backup", "--plaintext", "--url", cluster.survivor.url(), "--to", folder, "--verify", timeout=300, code=0)
     shutil.rmtree(folder)
 
 

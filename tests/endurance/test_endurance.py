@@ -54,7 +54,3 @@ class RealNodes(ClusterTest):
         self.assertRaisesRegex(AssertionError, "2 writes were acknowledged, but 1", registers.step, 2)
         self.assertRaisesRegex(AssertionError, "in place of write 2", feed.step, 1)
         self.assertRaisesRegex(AssertionError, "half of a transfer", Bank(cluster).step, 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

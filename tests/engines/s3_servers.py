@@ -5,12 +5,10 @@ import hashlib
 import json
 import os
 import pathlib
-import socket
 import subprocess
 import tempfile
-import threading
 
-from harness import free_ports, wait_until
+from harness import Forwarder, free_ports, wait_until
 
 KEY, SECRET = "tester", "a secret/with+signs"
 BUCKET = "backups"
@@ -64,45 +62,19 @@ def running(server, program):
             process.wait()
 
 
-class FailingRelay:
-    """Passes connections on to a port. After `allowance` more bytes it breaks `failures` connections, and then works again."""
+class FailingRelay(Forwarder):
+    """After `allowance` more bytes it breaks `failures` connections, and then works again."""
 
-    def __init__(self, target):
-        self.target = target
-        self.allowance = 0
-        self.failures = 0
-        self.broken = 0
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        threading.Thread(target=self._accept, daemon=True).start()
+    allowance = failures = broken = 0
 
     def fail(self, after_bytes, times):
         self.allowance, self.failures, self.broken = after_bytes, times, 0
 
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
+    def _watcher(self):
+        def count(data):
+            self.allowance -= len(data)
+            if self.allowance < 0 and self.broken < self.failures:
+                self.broken += 1
+                raise ConnectionAbortedError
 
-    def _accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=self._serve, args=(self.listener.accept()[0],), daemon=True).start()
-
-    def _serve(self, client):
-        with client, socket.create_connection(("127.0.0.1", self.target)) as server:
-            back = threading.Thread(target=self._copy, args=(server, client), daemon=True)
-            back.start()
-            self._copy(client, server)
-            back.join()
-
-    def _copy(self, source, sink):
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                self.allowance -= len(data)
-                if self.allowance < 0 and self.broken < self.failures:
-                    self.broken += 1
-                    break
-                sink.sendall(data)
-        for end in source, sink:
-            with contextlib.suppress(OSError):
-                end.shutdown(socket.SHUT_RDWR)
+        return count

@@ -54,7 +54,3 @@ class ToRedis8(RoundTrip, ExportTest):
             run(theirs.client, *(("VREM", key, i) for i in range(500)),
                 *(("VADD", key, "VALUES", 70, *(dice.gauss(mean, 1) for mean in dice.choice(centers)), i, key) for i in range(450, 500)))
             self.expect_neighbors(theirs.client, key, range(450, 550))
-
-
-if __name__ == "__main__":
-    unittest.main()

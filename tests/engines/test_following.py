@@ -35,7 +35,3 @@ class Redis8(AnyServer, FollowerTest):
             self.assertEqual(run(follower.client, *questions), run(ours, *questions))
             for got, sent in zip(*run(follower.client, f"VEMB {key} e2"), *run(ours, f"VEMB {key} e2"), strict=True):
                 self.assertAlmostEqual(float(got), float(sent), places=4)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,16 +4,14 @@ COTERIE_MINIO and COTERIE_SEAWEEDFS name the servers' programs, and COTERIE_STOR
 """
 
 import os
-import subprocess
 import unittest
 
 import s3_servers
-from harness import BINARY, ClusterTest
+from harness import BINARY, MIB, ClusterTest, run_program
 from s3_servers import BUCKET, FailingRelay, credentials
 
 MINIO = os.environ.get("COTERIE_MINIO")
 SEAWEEDFS = os.environ.get("COTERIE_SEAWEEDFS")
-MIB = 1 << 20
 
 
 class WithAnyServer:
@@ -22,8 +20,7 @@ class WithAnyServer:
         self.place = f"s3://{BUCKET}/{self.id()}/odd name & sign=ü"
 
     def run_program(self, *words, code=0, says=""):
-        done = subprocess.run([*map(str, words)], env={**os.environ, **self.environment}, capture_output=True, text=True, timeout=180)
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        done = run_program(*words, env={**os.environ, **self.environment}, timeout=180, code=code)
         self.assertIn(says, done.stdout + done.stderr)
         self.assertNotIn(s3_servers.SECRET, done.stdout + done.stderr)
 
@@ -125,7 +122,3 @@ class WithMinIO(WithAnyServer, ClusterTest):
         self.assertTrue(s3_servers.put(self.port, f"{prefix}/0-other-[1-1100]"))  # they sort before the backup's own
         self.run_program(BINARY, "restore", "--from", self.place, "--data", new[1].data)
         self.assertEqual(new.start()[1].client().get("key"), "value")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,11 +4,11 @@ COTERIE_RELEASED_0_5 names that version's program. Without it, the program is bu
 """
 
 import os
-import unittest
 
-from test_upgrade import BINARY, RELEASE_LEVEL, Background, ClusterTest, Upgrade, released_program, wait_until
+from test_upgrade import RELEASE_LEVEL, Upgrade, released_program
+from harness import BINARY, Background, ClusterTest, wait_until
 
-from peer_port import WRONG_SECRET, answer_to_stranger, wait_secret_demanded  # test_upgrade has set the path
+from harness.peer_port import WRONG_SECRET, answer_to_stranger, wait_secret_demanded  # test_upgrade has set the path
 
 HELD = ("--feature-level-max", str(RELEASE_LEVEL))
 
@@ -90,6 +90,3 @@ class SecuredUpgrade(ClusterTest):
 
 
 del Upgrade  # it has its own entry in ctest
-
-if __name__ == "__main__":
-    unittest.main()

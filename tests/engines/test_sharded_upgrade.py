@@ -5,16 +5,12 @@ COTERIE_RELEASED_0_5 names that version's program. Without it, the program is bu
 
 import contextlib
 import itertools
-import pathlib
 import re
-import sys
-import unittest
 
 import redis
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from harness import BINARY, Background, ClusterTest, wait_until  # noqa: E402
-from test_upgrade import RELEASE_LEVEL, released_program  # noqa: E402
+from harness import BINARY, Background, ClusterTest, wait_for_growth, wait_until
+from test_upgrade import RELEASE_LEVEL, released_program
 
 
 class ShardedUpgrade(ClusterTest):
@@ -91,8 +87,7 @@ class ShardedUpgrade(ClusterTest):
     def change(self, *words):
         done = self.nodes.shard(*words)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        enough = len(self.acknowledged) + 30
-        wait_until(lambda: len(self.acknowledged) >= enough, "writes to be acknowledged")
+        wait_for_growth(self.acknowledged, 30, "writes to be acknowledged")
 
     def test_old_and_new_nodes_share_their_groups(self):
         with Background(self.write):
@@ -115,7 +110,3 @@ class ShardedUpgrade(ClusterTest):
             self.assertEqual([number for number in map(int, first) if number in acknowledged], self.acknowledged)
             self.assertEqual(client.exists(*(f"key:{number}" for number in acknowledged)), len(acknowledged))
             self.assertNotIn("malformed", node.log_text())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,13 +4,10 @@ COTERIE_RELEASED_0_4 names that version's program. Without it, the program is bu
 """
 
 import pathlib
-import sys
-import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from harness import BINARY, Background, ClusterTest, Node, wait_until  # noqa: E402
-from sharded.numbered_writes import NumberedWrites  # noqa: E402
-from test_upgrade import RELEASE_LEVEL, released_program  # noqa: E402
+from harness import BINARY, Background, ClusterTest, Node, wait_until
+from sharded.numbered_writes import NumberedWrites
+from test_upgrade import RELEASE_LEVEL, released_program
 
 
 def journal_of(node: Node) -> pathlib.Path:
@@ -55,7 +52,3 @@ class StoppedUpgrade(ClusterTest):
         for node in nodes:
             writes.check(self, node)
             self.assertNotRegex(node.log_text(), "malformed|damaged|replica is given up")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -8,17 +8,14 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
 import redis
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from harness import BINARY, Background, ClusterTest, wait_until  # noqa: E402
+from harness import BINARY, ROOT, Background, ClusterTest, wait_for_growth, wait_until
 
 RELEASE, RELEASE_LEVEL = "1101848f", 18
-SOURCE = pathlib.Path(__file__).resolve().parents[2]
 
 
 def released_program(release=RELEASE, variable="COTERIE_RELEASED_0_5"):
@@ -29,7 +26,7 @@ def released_program(release=RELEASE, variable="COTERIE_RELEASED_0_5"):
     program = pathlib.Path(os.environ["COTERIE_ENGINES"]) / f"coterie-{release}" / "bin" / "coterie"
     if program.exists():
         return str(program)
-    archive = subprocess.run(["git", "-C", str(SOURCE), "archive", release], capture_output=True) if shutil.which("git") else None
+    archive = subprocess.run(["git", "-C", str(ROOT), "archive", release], capture_output=True) if shutil.which("git") else None
     if archive is None or archive.returncode != 0:
         raise unittest.SkipTest(f"the git history with the release {release} is not here: name its program with {variable}")
     with tempfile.TemporaryDirectory(prefix="coterie-release-") as folder:
@@ -62,8 +59,7 @@ class Upgrade(ClusterTest):
                 self.acknowledged.append(number)
 
     def let_writes_pass(self):
-        enough = len(self.acknowledged) + 30
-        wait_until(lambda: len(self.acknowledged) >= enough, "writes to be acknowledged")
+        wait_for_growth(self.acknowledged, 30, "writes to be acknowledged")
 
     def install(self, node, program, *flags, wipe=False):
         self.assertEqual(node.terminate(), 0)
@@ -150,7 +146,3 @@ class Upgrade(ClusterTest):
         self.assertEqual(len(stored), len(set(stored)))
         acknowledged = set(self.acknowledged)
         self.assertEqual([number for number in stored if number in acknowledged], self.acknowledged)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -12,9 +12,9 @@ set_tests_properties(frameworks.npm PROPERTIES LABELS slow TIMEOUT 600 FIXTURES_
 file(GLOB tests CONFIGURE_DEPENDS test_*.py)
 foreach(path ${tests})
   get_filename_component(name ${path} NAME_WE)
-  add_test(NAME frameworks.${name} COMMAND /usr/bin/python3 ${path})
+  coterie_python_test(frameworks.${name} ${path})
   set_tests_properties(frameworks.${name} PROPERTIES LABELS slow TIMEOUT 600
-    ENVIRONMENT "COTERIE_ENGINES=${COTERIE_ENGINES};COTERIE_BINARY=$<TARGET_FILE:coterie>;NODE_PATH=${CMAKE_CURRENT_BINARY_DIR}/node_modules;PYTHONDONTWRITEBYTECODE=1")
+    ENVIRONMENT "COTERIE_ENGINES=${COTERIE_ENGINES};NODE_PATH=${CMAKE_CURRENT_BINARY_DIR}/node_modules")
 endforeach()
 set_tests_properties(frameworks.test_cluster_port frameworks.test_node frameworks.test_secured frameworks.test_sharded frameworks.test_search_libraries
   frameworks.test_fixtures frameworks.test_there_and_back PROPERTIES FIXTURES_REQUIRED node_modules)

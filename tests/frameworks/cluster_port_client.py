@@ -5,7 +5,7 @@ import os
 import sys
 
 import redis
-from framework import wait_until
+from harness import wait_until
 
 KEYS = [f"{{{number}}}redis-py" for number in range(30)]
 

@@ -11,9 +11,9 @@ import signal
 import subprocess
 import sys
 
+from harness import ClusterTest, wait_until
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "e2e"))
-from harness import ClusterTest, free_ports, in_threads, wait_until  # noqa: E402, F401
 
 
 def kill_leader():

@@ -5,12 +5,12 @@ import os
 import secrets
 import sys
 import time
-import unittest
 
 from celery import Celery, chord
 
 import jobs
-from framework import FrameworkTest, kill_leader, wait_until
+from framework import FrameworkTest, kill_leader
+from harness import wait_until
 
 
 def make_app(visibility_timeout_s=3600):
@@ -79,6 +79,4 @@ class BacklogTest(FrameworkTest):
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["worker"]:
-        make_app(int(sys.argv[2])).worker_main(["worker", "--concurrency", "2", "--without-mingle"])
-    else:
-        unittest.main()
+        sys.exit(make_app(int(sys.argv[2])).worker_main(["worker", "--concurrency", "2", "--without-mingle"]))

@@ -5,10 +5,10 @@ import os
 import re
 import subprocess
 import sys
-import unittest
 
 import redis
-from framework import HERE, ClusterTest, free_ports, wait_until
+from framework import HERE
+from harness import ClusterTest, free_ports, run_program, wait_until
 
 CLIENTS = [[sys.executable, "cluster_port_client.py"], *(["node", "node/cluster_port.js", name] for name in ("ioredis", "nodeRedis", "glide"))]
 KEYS_OF_CLIENT = 30
@@ -65,8 +65,7 @@ class ClusterPort(ClusterTest):
         environment = {**os.environ, "CLUSTER_PORTS": ",".join(map(str, self.ports.values()))}
         clients = []
         for command in CLIENTS:
-            client = self.enterContext(subprocess.Popen(command, cwd=HERE, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
-            self.addCleanup(client.kill)
+            client = self.spawn(*command, cwd=HERE, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
             clients.append(client)
         return clients
 
@@ -92,7 +91,7 @@ class ClusterPort(ClusterTest):
         port = str(self.ports[self.nodes[1]])
 
         def run(*command):
-            return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+            return run_program(*command)
 
         report = wait_until(lambda: (done := run("redis-cli", "--cluster", "check", f"127.0.0.1:{port}")).returncode == 0 and done.stdout, "a clean check")
         self.assertIn("All 16384 slots covered", report)
@@ -126,7 +125,3 @@ class ClusterPort(ClusterTest):
             self.direct(node).execute_command("FLUSHALL")
             self.assertEqual(self.plain.dbsize(), left)
         self.assertEqual(left, 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

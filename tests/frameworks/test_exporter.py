@@ -1,9 +1,9 @@
 """redis_exporter for Prometheus reads INFO, CONFIG, SLOWLOG and LATENCY."""
 
-import unittest
 import urllib.request
 
-from framework import FrameworkTest, free_ports, kill_leader, wait_until
+from framework import FrameworkTest, kill_leader
+from harness import free_ports, wait_until
 
 
 class Exporter(FrameworkTest):
@@ -22,7 +22,3 @@ class Exporter(FrameworkTest):
         self.assertGreater(float(metrics["redis_memory_used_rss_bytes"]), 1e6)
         self.assertIn("redis_slowlog_length", metrics)
         self.assertNotIn("level=error", self.output.read_text())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,12 +4,11 @@ import os
 import pathlib
 import re
 import shutil
-import subprocess
 import tempfile
 import unittest
 
-from framework import HERE, ClusterTest
-from proxy import ReplyDroppingProxy
+from framework import HERE
+from harness import ClusterTest, ReplyDroppingProxy, run_program
 
 PAGES = HERE.parents[1] / "docs/develop"
 JEDIS = os.environ.get("COTERIE_JEDIS", "")
@@ -33,7 +32,7 @@ class FirstProgram:
 
     @classmethod
     def shell(cls, command):
-        return subprocess.run(["bash", "-c", command], cwd=cls.folder, env={**os.environ, "CLASSPATH": JEDIS}, capture_output=True, text=True, timeout=300)
+        return run_program("bash", "-c", command, cwd=cls.folder, env={**os.environ, "CLASSPATH": JEDIS}, timeout=300)
 
     def setUp(self):
         self.nodes = self.cluster()
@@ -77,7 +76,3 @@ class Go(FirstProgram, ClusterTest):
 @unittest.skipUnless(shutil.which("javac") and JEDIS, "needs a JDK, and Jedis in COTERIE_JEDIS")
 class Java(FirstProgram, ClusterTest):
     language, source = "java", "Orders.java"
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,13 +1,8 @@
 """Libraries that start a redis-server for a test find a link of that name on the PATH."""
 
 import os
-import pathlib
-import subprocess
-import tempfile
-import unittest
 
-from framework import free_ports
-from harness import BINARY, PATIENCE_S
+from harness import BINARY, ClusterTest, free_ports, run_program
 
 PERL = """
 my @servers = map { Test::RedisServer->new(timeout => 60) } 1..3;
@@ -33,14 +28,12 @@ const RedisServer = require('redis-server'), Redis = require('ioredis');
 """
 
 
-class Fixtures(unittest.TestCase):
+class Fixtures(ClusterTest):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (self.folder / "redis-server").symlink_to(os.path.abspath(BINARY))
+        (self.folder / "redis-server").symlink_to(BINARY)
 
     def lines_of(self, *command):
-        done = subprocess.run(command, cwd=self.folder, env={**os.environ, "PATH": f"{self.folder}:{os.environ['PATH']}"}, capture_output=True, text=True,
-                              timeout=4 * PATIENCE_S)
+        done = run_program(*command, cwd=self.folder, env={**os.environ, "PATH": f"{self.folder}:{os.environ['PATH']}"})
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         return done.stdout.splitlines()
 
@@ -52,7 +45,3 @@ class Fixtures(unittest.TestCase):
         for port in ports:
             (self.folder / f"{port}.conf").write_text(f"bind 127.0.0.1\nport {port}\nstop-writes-on-bgsave-error no\n")
         self.assertEqual(self.lines_of("node", "-e", NODE, *ports), ["1 coterie"] * 3 + ["Address already in use"])
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

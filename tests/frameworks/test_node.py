@@ -1,7 +1,5 @@
 """Libraries from npm. Each scenario of the programs in node/ is a test, with a cluster of its own."""
 
-import unittest
-
 from framework import FrameworkTest
 
 SCENARIOS = {
@@ -38,6 +36,3 @@ for program, scenarios in SCENARIOS.items():
 NodeWithRoles.add("glide", "roles")
 for scenario in ("cache", "timeouts", "moving"):
     NodeWhileTheLeaderStops.add("stopping", scenario)
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,5 @@
 """PHP with phpredis: sessions, and Laravel."""
 
-import unittest
-
 from framework import FrameworkTest
 
 
@@ -15,7 +13,3 @@ class PHP(FrameworkTest):
     def test_laravel(self):
         self.check("php", "php/laravel.php")
         self.assert_each_ran_once(100)
-
-
-if __name__ == "__main__":
-    unittest.main()

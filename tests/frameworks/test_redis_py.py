@@ -1,13 +1,13 @@
 """redis-py, and Django's cache on top of it. Its Cluster and Sentinel clients are tested in tests/e2e."""
 
 import asyncio
-import unittest
 
 import django.conf
 import django.core.cache
 import redis.asyncio
 
-from framework import FrameworkTest, in_threads, kill_leader, wait_until
+from framework import FrameworkTest, kill_leader
+from harness import in_threads, wait_until
 
 
 class RedisPy(FrameworkTest):
@@ -81,7 +81,3 @@ class Django(FrameworkTest):
         self.assertEqual(cache.get_many(pages), pages)
         self.assertEqual(cache.delete_pattern("page:*"), 100)
         wait_until(lambda: cache.get("brief") is None, "a key to expire")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,12 +2,12 @@
 
 import datetime
 import sys
-import unittest
 
 from rq import Queue, Retry, Worker
 
 import jobs
-from framework import FrameworkTest, wait_until
+from framework import FrameworkTest
+from harness import wait_until
 
 
 class RQ(FrameworkTest):
@@ -28,7 +28,3 @@ class RQ(FrameworkTest):
         wait_until(lambda: queue.failed_job_registry.get_job_ids() == [failing.id], "the failure to be registered")
         self.assertIn("TypeError", failing.latest_result().exc_string)
         self.assertEqual(sum(worker.successful_job_count for worker in Worker.all(queue=queue)), len(everything))
-
-
-if __name__ == "__main__":
-    unittest.main()

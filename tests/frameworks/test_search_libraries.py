@@ -35,7 +35,3 @@ class Libraries(FrameworkTest):
 class WithShards(Libraries):
     def prepare(self, cluster):
         cluster.shards = 3
-
-
-if __name__ == "__main__":
-    unittest.main()

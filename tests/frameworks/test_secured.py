@@ -9,13 +9,12 @@ import re
 import shlex
 import subprocess
 import sys
-import unittest
 
 import redis
 from celery import Celery, chord
 
-from framework import HERE, FrameworkTest, kill_leader, wait_until
-from secured import use_tls
+from framework import HERE, FrameworkTest, kill_leader
+from harness import use_tls, wait_until
 
 JOBS = 40
 APP_RULES = ["on", ">secret", "~app:*", "&app:*", "+@all", "-@dangerous", "+info", "+sentinel", "+role"]
@@ -126,6 +125,4 @@ class Secured(FrameworkTest):
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["worker"]:
-        make_app().worker_main(["worker", "--concurrency", "2", "--task-events"])
-    else:
-        unittest.main()
+        sys.exit(make_app().worker_main(["worker", "--concurrency", "2", "--task-events"]))

@@ -3,7 +3,6 @@
 import gc
 import signal
 import threading
-import unittest
 
 import redis
 
@@ -61,7 +60,3 @@ class Sidekiq(OnShards):
 class BullMQ(OnShards):
     def test_flows_delays_and_retries(self):
         self.check("node", "node/queues.js", "bullmq")
-
-
-if __name__ == "__main__":
-    unittest.main()

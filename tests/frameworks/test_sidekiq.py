@@ -1,7 +1,5 @@
 """Sidekiq: five threads, a scheduled job, a retry, a dead job, its statistics."""
 
-import unittest
-
 from framework import FrameworkTest
 
 JOBS = "./ruby/sidekiq_jobs.rb"
@@ -15,7 +13,3 @@ class Sidekiq(FrameworkTest):
         worker.terminate()
         self.assertEqual(worker.wait(timeout=60), 0)
         self.check("/usr/bin/ruby", JOBS, "statistics")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,12 +7,11 @@ import re
 import signal
 import subprocess
 import time
-import unittest
 
 import redis
 
-from framework import HERE, wait_until
-from harness import BINARY, PATIENCE_S
+from framework import HERE
+from harness import BINARY, PATIENCE_S, wait_until
 from importing import ImportTest
 
 GUIDE = HERE.parents[1] / "docs" / "operate" / "there-and-back.md"
@@ -23,9 +22,7 @@ class ThereAndBack(ImportTest):
     program = str(REDIS_8) if REDIS_8.exists() else "redis-server"
 
     def launch(self, *words, **options):
-        process = self.enterContext(subprocess.Popen(words, text=True, stdout=subprocess.PIPE, **options))
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(*words, text=True, stdout=subprocess.PIPE, **options)
 
     def next_step(self):
         command, output = self.steps.pop(0)
@@ -94,7 +91,3 @@ class ThereAndBack(ImportTest):
                          + server.client.llen("bull:work:wait") + server.client.llen("bull:work:active"))
         self.assertEqual(set(server.client.hvals("runs")), {b"1"})
         self.assertEqual(log.read_text().count("Full resync from"), 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

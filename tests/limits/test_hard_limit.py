@@ -6,11 +6,9 @@ Each family has a database. The one whose turn it is gets copied to database 0, 
 import collections
 import os
 import shutil
-import socket
 import subprocess
-import unittest
 
-from harness import PATIENCE_S, ClusterTest, wait_until
+from harness import PATIENCE_S, ClusterTest, Wire, wait_until
 
 LIMIT_BYTES = 96 << 20
 # Of the text in each value. Ten times is more than the cache holds. Two families are slow to rewrite.
@@ -50,16 +48,8 @@ def refusals_in(reply):
     return [reply] if isinstance(reply, Refusal) else []
 
 
-class Wire:
+class QuickWire(Wire):
     """Takes replies as they are, and is much quicker than redis-py."""
-
-    def __init__(self, node):
-        self.socket = socket.create_connection(("127.0.0.1", node.resp_port), timeout=4 * PATIENCE_S)
-        self.input = self.socket.makefile("rb", 1 << 16)
-
-    def close(self):
-        self.input.close()
-        self.socket.close()
 
     def send(self, requests):
         self.socket.sendall("".join(f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words) for words in requests).encode())
@@ -103,18 +93,14 @@ class HardLimit(ClusterTest):
         self.nodes = self.cluster(1, ["--tiering", "yes", "--snapshot-compression", "no"], start=False)
         self.node = self.nodes[1]
         self.node.started_by = ["prlimit", "--core=0", f"--data={LIMIT_BYTES}"]
-        self.node.data.mkdir()
-        self.has_own_disk = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=2g", "tmpfs", self.node.data], capture_output=True).returncode == 0
-        if self.has_own_disk:
-            self.addCleanup(subprocess.run, ["umount", "-l", self.node.data], check=False)
+        self.has_own_disk = bool(self.mount_tmpfs(self.node.data, "2g", required=False))
         self.feed_prefix, self.is_full = "none", False
         self.start()
         self.fill()
 
     def start(self):
         self.nodes.start()
-        self.wire = Wire(self.node)
-        self.addCleanup(self.wire.close)
+        self.wire = self.enterContext(QuickWire(self.node.resp_port, 4 * PATIENCE_S))
 
     def must(self, requests):
         self.assertEqual(refusals_in(self.wire.send(requests))[:1], [])
@@ -220,7 +206,3 @@ class HardLimit(ClusterTest):
         self.sweep(alone)
         self.resize_disk(False)  # a start after a kill needs room for a segment
         self.replay_and_flush()
-
-
-if __name__ == "__main__":
-    unittest.main()

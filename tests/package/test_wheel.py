@@ -38,7 +38,7 @@ class Installed(ClusterTest):
     def test_the_wheel_is_reproducible_and_runs_the_tutorial(self):
         wheel, again = (pathlib.Path(self.run_outside(ROOT / "dist/wheel", f"{umask:o}", umask=umask)) for umask in (0o022, 0o077))
         self.assertEqual(wheel.read_bytes(), again.read_bytes())
-        self.assertEqual(wheel.name, f"coterie-{self.run_outside(os.path.abspath(BINARY), '--version').split()[1]}-py3-none-any.whl")
+        self.assertEqual(wheel.name, f"coterie-{self.run_outside(BINARY, '--version').split()[1]}-py3-none-any.whl")
         with zipfile.ZipFile(wheel) as packed:
             wanted = {path.relative_to(ROOT / "python").as_posix() for pattern in ("**/*.py", "py.typed", "lua/*")
                       for path in (ROOT / "python/coterie").glob(pattern)}

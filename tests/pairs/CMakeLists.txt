@@ -5,15 +5,15 @@ endif()
 coterie_tier(pairs)
 set(parts 5)
 foreach(part RANGE 1 ${parts})
-  add_test(NAME pairs.part_${part} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_pairs.py)
+  coterie_python_test(pairs.part_${part} ${CMAKE_CURRENT_SOURCE_DIR}/test_pairs.py)
   set_tests_properties(pairs.part_${part} PROPERTIES LABELS "e2e;slow" TIMEOUT 900 COST 100 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
-    ENVIRONMENT "COTERIE_PART=${part}/${parts};COTERIE_ENGINES=${COTERIE_ENGINES};COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_NO_BUILD=1;PYTHONDONTWRITEBYTECODE=1")
+    ENVIRONMENT "COTERIE_PART=${part}/${parts};COTERIE_ENGINES=${COTERIE_ENGINES};COTERIE_NO_BUILD=1")
 endforeach()
 # Its first run builds the earlier release from the git history, which takes minutes.
 set_tests_properties(pairs.part_1 PROPERTIES TIMEOUT 3600)
 
-add_test(NAME pairs.limits_on_shards COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_limits_on_shards.py)
+coterie_python_test(pairs.limits_on_shards ${CMAKE_CURRENT_SOURCE_DIR}/test_limits_on_shards.py)
 set_tests_properties(pairs.limits_on_shards PROPERTIES LABELS "e2e;slow" TIMEOUT 600
-  ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/e2e:${PROJECT_SOURCE_DIR}/tests/e2e/sharded;COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_NO_BUILD=1")
+  ENVIRONMENT "COTERIE_NO_BUILD=1")
 
-add_test(NAME pairs.page COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_pairs.py Page)
+coterie_python_test(pairs.page ${CMAKE_CURRENT_SOURCE_DIR}/test_pairs.py Page)

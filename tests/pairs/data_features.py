@@ -5,11 +5,7 @@ import itertools
 import redis
 
 from feature import Feature
-from harness import wait_until
-
-
-def as_dict(words):
-    return dict(zip(words[::2], words[1::2]))
+from harness import as_dict, wait_until
 
 
 class Quotas(Feature):

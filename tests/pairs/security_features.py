@@ -7,9 +7,8 @@ import ssl
 
 import redis
 
-from certificates import Authority
 from feature import Feature
-from harness import PATIENCE_S, files_below, wait_until
+from harness import PATIENCE_S, Authority, files_below, wait_until
 from security.test_encryption import new_key, up_to_date
 
 

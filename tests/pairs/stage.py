@@ -3,12 +3,11 @@
 import contextlib
 import itertools
 import os
-import subprocess
 
 import redis
 
 from feature import Refused
-from harness import BINARY, PATIENCE_S
+from harness import BINARY, run_program
 
 
 class Stage:
@@ -76,7 +75,7 @@ class Stage:
 
     def coterie(self, *words):
         """Returns the subcommand's output, or raises Refused."""
-        done = subprocess.run(self.command_line(*words), capture_output=True, text=True, timeout=PATIENCE_S * 4)
+        done = run_program(*self.command_line(*words))
         self.test.assertGreaterEqual(done.returncode, 0, done.stderr)
         if done.returncode:
             raise Refused(done.stderr or done.stdout)

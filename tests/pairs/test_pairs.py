@@ -9,7 +9,7 @@ import sys
 import unittest
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(SOURCE / "tests/e2e"), str(SOURCE / "tests/engines")]
+sys.path.append(str(SOURCE / "tests/engines"))
 
 import matrix  # noqa: E402
 from cluster_features import Shards, Upgrade, Witness  # noqa: E402
@@ -87,7 +87,3 @@ def load_tests(loader, tests, _):
     names = loader.getTestCaseNames(Pairs)
     first = [name for name in names if re.search("upgrade|test_all", name)]
     return unittest.TestSuite(map(Pairs, first if part == 1 else [name for name in names if name not in first][part - 2::parts - 1]))
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -1,5 +1,5 @@
 # The alerts and the dashboard, against Debian's Prometheus.
 coterie_tier(engines)
-add_test(NAME engines.prometheus COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_alerts.py)
+coterie_python_test(engines.prometheus ${CMAKE_CURRENT_SOURCE_DIR}/test_alerts.py)
 set_tests_properties(engines.prometheus PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77
-  ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_DISK_SHIM=$<TARGET_FILE:disk_shim>;PYTHONDONTWRITEBYTECODE=1")
+  ENVIRONMENT "COTERIE_DISK_SHIM=$<TARGET_FILE:disk_shim>")

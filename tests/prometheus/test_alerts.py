@@ -21,15 +21,11 @@ import urllib.request
 
 import redis
 
+from harness import SHIM, Authority, ClusterTest, basic, coterie, free_ports, metrics_text, run_program, wait_until
+from work_scene import Scene
+
 HERE = pathlib.Path(__file__).resolve().parent
 DIST = HERE.parents[1] / "dist"
-sys.path.insert(0, str(HERE.parent / "e2e"))
-from certificates import Authority  # noqa: E402
-from harness import BINARY, SHIM, ClusterTest, free_ports, wait_until  # noqa: E402
-from logins import basic  # noqa: E402
-from metrics_page import metrics_text  # noqa: E402
-from work_scene import Scene  # noqa: E402
-
 RULES = (DIST / "prometheus/alerts.yml").read_text()
 ALERTS = set(re.findall(r"alert: Coterie(\w+)", RULES))
 
@@ -51,10 +47,8 @@ class Prometheus:
         (folder / "password").write_text("scrape\n")
         shutil.copy(authority.certificate, folder / "ca.crt")
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
-        process = subprocess.Popen(["prometheus", f"--config.file={folder}/prometheus.yml", f"--storage.tsdb.path={folder}/data",
-                                    f"--web.listen-address={self.address}", "--log.level=error"], stdin=subprocess.DEVNULL)
-        test.addCleanup(process.wait)
-        test.addCleanup(process.kill)
+        test.spawn("prometheus", f"--config.file={folder}/prometheus.yml", f"--storage.tsdb.path={folder}/data",
+                   f"--web.listen-address={self.address}", "--log.level=error", stdin=subprocess.DEVNULL)
 
     def ask(self, path, **parameters):
         with urllib.request.urlopen(f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(parameters, doseq=True)}", timeout=15) as answer:
@@ -77,8 +71,7 @@ class Prometheus:
 class Files(unittest.TestCase):
     def test_promtool_accepts_them(self):
         for words in (["check", "config", DIST / "prometheus/prometheus.yml"], ["test", "rules", HERE / "rules_test.yml"]):
-            done = subprocess.run(["promtool", *words], capture_output=True, text=True, check=False)
-            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+            run_program("promtool", *words, code=0)
 
 
 class Faults(ClusterTest):
@@ -90,10 +83,7 @@ class Faults(ClusterTest):
         cluster.connect_with_tls(self.authority)
         self.prometheus = Prometheus(self, cluster, self.authority)
         self.victim = cluster[3]
-        self.victim.data.mkdir()
-        self.mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256m", "tmpfs", self.victim.data], capture_output=True, check=False).returncode == 0
-        if self.mounted:
-            self.addCleanup(subprocess.run, ["umount", "-l", self.victim.data], check=False)
+        self.mounted = self.mount_tmpfs(self.victim.data, "256m", required=False)
         for node in cluster.nodes:
             node.flags = ["--http-auth", "yes", "--zone", f"zone-{node.number}"]
         cluster.start()
@@ -119,9 +109,7 @@ class Faults(ClusterTest):
         wait_until(lambda: not self.prometheus.firing(node).keys() & set(names), f"{names} to be silent", patience_s=60, step_s=0.05)
 
     def coterie(self, *words):
-        done = subprocess.run([BINARY, *map(str, words), "--url", f"rediss://127.0.0.1:{self.nodes[1].resp_port}", "--cacert", self.authority.certificate],
-                              capture_output=True, text=True, timeout=60, check=False)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        coterie(*words, "--url", f"rediss://127.0.0.1:{self.nodes[1].resp_port}", "--cacert", self.authority.certificate, code=0)
 
     def write(self):
         self.client.incr("counter")
@@ -298,8 +286,7 @@ class Faults(ClusterTest):
 
     def lint(self):
         for node in self.nodes.nodes:
-            done = subprocess.run(["promtool", "check", "metrics"], input=metrics_text(node, basic("prometheus", "scrape")), capture_output=True, text=True,
-                                  check=False)
+            done = run_program("promtool", "check", "metrics", input=metrics_text(node, basic("prometheus", "scrape")))
             self.assertEqual((done.returncode, done.stdout + done.stderr), (0, ""))
 
 
@@ -307,4 +294,3 @@ if __name__ == "__main__":
     if not shutil.which("prometheus"):
         print("Debian's package prometheus is not installed")
         sys.exit(77)
-    unittest.main(verbosity=2)

@@ -3,14 +3,12 @@ if(NOT TARGET coterie)
   return()
 endif()
 coterie_tier(recipes)
-set(environment
-  COTERIE_BINARY=$<TARGET_FILE:coterie> COTERIE_SOURCE=${PROJECT_SOURCE_DIR} PYTHONDONTWRITEBYTECODE=1
-  PYTHONPATH=${PROJECT_SOURCE_DIR}/python:${PROJECT_SOURCE_DIR}/tests/e2e)
+set(environment PYTHONPATH=${PROJECT_SOURCE_DIR}/python)
 
 file(GLOB python_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
 foreach(path ${python_tests})
   get_filename_component(name ${path} NAME_WE)
-  add_test(NAME recipes.${name} COMMAND /usr/bin/python3 ${path})
+  coterie_python_test(recipes.${name} ${path})
   set_tests_properties(recipes.${name} PROPERTIES LABELS slow TIMEOUT 600 ENVIRONMENT "${environment}")
 endforeach()
 

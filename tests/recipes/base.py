@@ -1,20 +1,12 @@
-"""What the tests of the Python client and of the recipes share. Import it first: it puts the package and tests/e2e on the path.
-
-    COTERIE_BINARY=build/release/coterie /usr/bin/python3 tests/recipes/test_client.py
-"""
+"""What the tests of the Python client and of the recipes share."""
 
 import atexit
 import functools
 import itertools
-import pathlib
-import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[1:1] = [str(ROOT / "python"), str(ROOT / "tests" / "e2e")]
-
-import coterie  # noqa: E402
-import coterie.asyncio  # noqa: E402
-import harness  # noqa: E402
+import coterie
+import coterie.asyncio
+import harness
 
 _numbers = itertools.count(1)
 

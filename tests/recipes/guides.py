@@ -3,11 +3,11 @@
 import os
 import pathlib
 import re
-import subprocess
 import sys
 import tempfile
 
-from base import ROOT, harness
+from base import harness
+from harness import ROOT, run_program
 
 
 class Guide:
@@ -15,7 +15,7 @@ class Guide:
         self.text = (ROOT / "docs/recipes" / name).read_text()
         self._test, self._port = test, harness.free_ports_for_up()
         self._folder = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")))
-        (self._folder / "coterie").symlink_to(os.path.abspath(harness.BINARY))
+        (self._folder / "coterie").symlink_to(harness.BINARY)
         test.addCleanup(self.run, "coterie", "down")
         self.run("coterie", "up", "--detach", "--port", str(self._port), *up_flags)
 
@@ -27,10 +27,7 @@ class Guide:
         """Returns the standard output."""
         environment = {**os.environ, "PATH": f"{self._folder}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT / "python"),
                        "COTERIE_URL": "" if words[0] == "coterie" else f"redis://127.0.0.1:{self._port}"}
-        done = subprocess.run(words, cwd=self._folder, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              timeout=4 * harness.PATIENCE_S)
-        self._test.assertEqual(done.returncode, 0, done.stderr)
-        return done.stdout
+        return run_program(*words, cwd=self._folder, env=environment, code=0).stdout
 
     def run_python(self):
         return self.run(sys.executable, "-c", self.block("python")).splitlines()

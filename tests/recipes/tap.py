@@ -1,10 +1,9 @@
 """A link to a node that can lose the reply to a chosen request, or keep the request and deliver it later."""
 
-import contextlib
 import socket
 import threading
 
-from forwarder import Forwarder
+from harness import Forwarder
 
 
 class Tap(Forwarder):
@@ -13,7 +12,6 @@ class Tap(Forwarder):
         self.sprung = threading.Event()
         self._trap = None
         self._kept = b""
-        self._doomed = set()
 
     def url(self):
         return f"redis://127.0.0.1:{self.port}"
@@ -39,21 +37,22 @@ class Tap(Forwarder):
         self.sprung.clear()
         self._trap = trap
 
-    def _pass(self, source, sink):
-        with contextlib.suppress(OSError):
-            is_request = source.getsockname()[1] == self.port
-            while data := source.recv(1 << 20):
-                if any(doomed is source and after in data for doomed, after in list(self._doomed)):
-                    break
-                if is_request and self._trap and self._trap[0] in data:
-                    (_, action, after), self._trap, self._kept = self._trap, None, data
-                    self.sprung.set()
-                    if action == "closed":
-                        break
-                    if action == "silent":
-                        continue
-                    self._doomed.add((sink, after))
-                sink.sendall(data)
-        for one in (source, sink):
-            with contextlib.suppress(OSError):
-                one.shutdown(socket.SHUT_RDWR)
+    def _watchers(self):
+        fatal_replies = []
+
+        def on_request(data):
+            if not (self._trap and self._trap[0] in data):
+                return None
+            (_, action, after), self._trap, self._kept = self._trap, None, data
+            if action == "lose":
+                fatal_replies.append(after)
+            self.sprung.set()
+            if action == "closed":
+                raise ConnectionAbortedError
+            return b"" if action == "silent" else None
+
+        def on_reply(data):
+            if any(after in data for after in fatal_replies):
+                raise ConnectionAbortedError
+
+        return on_request, on_reply

@@ -2,10 +2,6 @@
 
 import asyncio
 import concurrent.futures
-import os
-import subprocess
-import tempfile
-import unittest
 
 import base
 import coterie
@@ -128,13 +124,7 @@ class Rules(base.RecipeTest):
 
 class RulesOnRedis(Rules):
     def connect(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        server = self.enterContext(subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", "socket", "--save", ""], cwd=folder,
-                                                    stdout=subprocess.DEVNULL))
-        self.addCleanup(server.kill)
-        client = self.enterContext(redis.Redis(unix_socket_path=f"{folder}/socket", decode_responses=True))
-        wait_until(lambda: os.path.exists(f"{folder}/socket") and client.ping(), "Redis to start")
-        return client
+        return self.enterContext(redis.Redis("127.0.0.1", self.start_redis().port, decode_responses=True))
 
     def lasting_keys(self):
         return {self.key + ":token"}
@@ -210,7 +200,3 @@ class Classes(base.RecipeTest):
 
         asyncio.run(main())
         self.assertEqual(log, ["inside"] * 3 + ["left"] * 3)
-
-
-if __name__ == "__main__":
-    unittest.main()

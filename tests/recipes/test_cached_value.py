@@ -3,7 +3,6 @@
 import asyncio
 import concurrent.futures
 import threading
-import unittest
 
 from base import RecipeTest, coterie, harness
 from coterie.objects import Object, library, object_key
@@ -174,7 +173,3 @@ class Cache(RecipeTest):
         self.assertRaises(TypeError, self.value.get, lambda: None)
         self.assertRaises(ValueError, self.cache, ttl=0)
         self.assertEqual(self.keys(), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -213,7 +213,3 @@ class Page(unittest.TestCase):
         for line in guide.block("sh").splitlines():
             self.assertRegex(guide.run("sh", "-c", line), rf"^{line.partition('  # ')[2]}\b")
         self.assertEqual(guide.run_python(), ["failed", "failed", "refused", "open"])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -9,12 +9,10 @@ import unittest.mock
 
 import redis
 
-from base import ROOT, RecipeTest, coterie
-from beside_redis import RedisServer
-from certificates import Authority
+from base import RecipeTest, coterie
 from coterie import _cluster, _commands, _exchange, _resp, objects, steps
 from coterie.lease import Lease
-from harness import PATIENCE_S, Background, in_threads, wait_until
+from harness import PATIENCE_S, ROOT, Authority, Background, in_threads, wait_until
 from tap import Tap
 
 NEVER_SILENT = {"silence": 600, "hedge_after": None}
@@ -150,9 +148,7 @@ class Connecting(RecipeTest):
         self.assertEqual(self.node.client(db=3).get("where"), "3")
 
     def test_redis_is_refused(self):
-        server = RedisServer()
-        self.addCleanup(server.close)
-        server.wait_ready()
+        server = self.start_redis()
         self.assertRaisesRegex(coterie.Refused, "not a Coterie node", coterie.Client(f"127.0.0.1:{server.port}").incr, "a")
 
     def test_tls_and_users(self):
@@ -336,7 +332,3 @@ class Plumbing(Tapped):
             else:
                 client.close()
             self.assertTrue(told.wait(PATIENCE_S) and lease.lost.is_set() and not lease.valid())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,7 +3,6 @@
 import asyncio
 import datetime
 import inspect
-import unittest
 import zoneinfo
 
 import redis
@@ -171,7 +170,3 @@ class Arguments(RecipeTest):
 
         asyncio.run(take_and_release())
         self.assertEqual(lock.inspect().holder_count, 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

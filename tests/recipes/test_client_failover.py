@@ -2,24 +2,15 @@
 
 import asyncio
 import os
-import unittest
 
 from base import RecipeTest, coterie
-from forwarder import Forwarder
-from harness import PATIENCE_S, Background, wait_until
-
-
-def blocked_at(node):
-    return node.client().info("clients")["blocked_clients"]
+from harness import PATIENCE_S, Background, Forwarder, wait_until
 
 
 class Failover(RecipeTest):
     def zoned_cluster(self):
         """Node N is in the zone zN."""
-        cluster = self.cluster(start=False)
-        for node in cluster.nodes:
-            node.flags = ["--zone", f"z{node.number}"]
-        cluster.start()
+        cluster = self.cluster(zones=["z1", "z2", "z3"])
         wait_until(lambda: all("zone" in member for node in cluster.nodes for member in node.status()["members"]), "all nodes to know the zones")
         return cluster
 
@@ -100,9 +91,9 @@ class Failover(RecipeTest):
         self.wait_served_by(client, own)
         with Background(lambda _: self.assertEqual(client.blpop("jobs"), (b"jobs", b"job"))):
             try:
-                wait_until(lambda: blocked_at(own), "the call to block")
+                wait_until(lambda: own.blocked_clients(), "the call to block")
                 cluster[2].client().execute_command("COTERIE", "DRAIN", 1)
-                wait_until(lambda: blocked_at(cluster[2]) + blocked_at(cluster[3]), "the call to block at another node")
+                wait_until(lambda: cluster[2].blocked_clients() + cluster[3].blocked_clients(), "the call to block at another node")
             finally:
                 cluster[2].client().rpush("jobs", "job")
 
@@ -119,7 +110,7 @@ class Failover(RecipeTest):
                 yield from client.calls.block(("BLPOP", "nothing", 0), 6000)
 
         with Background(block):
-            wait_until(lambda: ended.is_set() or blocked_at(cluster[1]), "the call to block")
+            wait_until(lambda: ended.is_set() or cluster[1].blocked_clients(), "the call to block")
             cluster[1].pause()
             ended.wait(PATIENCE_S)
             stop.set()
@@ -150,7 +141,3 @@ class Failover(RecipeTest):
             wait_until(lambda: client.ping() and len(client.calls._state.cluster.ranked) == 4, "the client to know the new member")
         cluster[1].kill()
         self.assertEqual([client.incr("orders") for client in clients], [1, 2])
-
-
-if __name__ == "__main__":
-    unittest.main()

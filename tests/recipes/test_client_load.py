@@ -11,12 +11,11 @@ import subprocess
 import sys
 import tempfile
 import threading
-import unittest
 from unittest import mock
 
-from base import ROOT, RecipeTest, coterie
+from base import RecipeTest, coterie
 from coterie.lease import Lease
-from harness import PATIENCE_S, in_threads, wait_until
+from harness import PATIENCE_S, ROOT, in_threads, wait_until
 from tap import Tap
 
 LONG = 3600  # a waiter with this lease gets its turn by a wake-up or not at all
@@ -319,7 +318,3 @@ class WithTheRelease(RecipeTest):
                 for turn in turns:
                     turn.result(PATIENCE_S)
             self.assertEqual(([number for _, number in sorted(served)], self.node.client().get(name)), (list(range(1, 21)), "20"))
-
-
-if __name__ == "__main__":
-    unittest.main()

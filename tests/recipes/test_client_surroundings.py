@@ -10,9 +10,8 @@ import unittest
 import unittest.mock
 
 from base import RecipeTest, coterie
-from certificates import Authority
 from coterie import _cluster, _exchange, _resp
-from harness import Background, wait_until
+from harness import Authority, Background, wait_until
 from tap import Tap
 
 NEVER_SILENT = {"silence": 600, "hedge_after": None, "timeout": 6000}
@@ -214,7 +213,3 @@ class Fork(Surroundings):
                 os._exit(was_valid)
         self.assertEqual((os.waitpid(child, 0)[1], held.release()), (0, True))
         self.assertLessEqual(held.valid_until, coterie.now())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,24 +2,15 @@
 
 import json
 import os
-import subprocess
-import unittest
 
 from base import RecipeTest
-from certificates import Authority
-from harness import BINARY, PATIENCE_S, free_ports, wait_until
-
-
-def coterie(*words, **environment):
-    return subprocess.run([BINARY, *words], capture_output=True, text=True, timeout=120, env={**os.environ, **environment})
+from harness import BINARY, PATIENCE_S, coterie, free_ports, serve_tls, wait_until
 
 
 class ClusterFlags(RecipeTest):
     def test_a_learnt_node_takes_over_with_the_same_login_and_tls(self):
         cluster = self.cluster(3, start=False)
-        authority = Authority(cluster.directory)
-        cluster.flags = [*authority.issue("node").flags(), "--requirepass", "se,cret"]
-        cluster.connect_with_tls(authority)
+        authority = serve_tls(cluster, "--requirepass", "se,cret")
         cluster.client_options["password"] = "se,cret"
         cluster.start()
         given, other = cluster.followers()
@@ -28,8 +19,7 @@ class ClusterFlags(RecipeTest):
         for flags, reason in ([trust, "--url", url.replace("se,", "")], "WRONGPASS"), (["--url", url], "is not trusted"):
             self.assertIn(reason, coterie("lock", "deploy", "--show", *flags).stderr)
         meet = ["barrier", "start", "--count", "2", "--ttl", "1h", trust]
-        waiter = self.enterContext(subprocess.Popen([BINARY, *meet], env={**os.environ, "COTERIE_URL": url}))
-        self.addCleanup(waiter.kill)
+        waiter = self.spawn(BINARY, *meet, env={**os.environ, "COTERIE_URL": url})
         wait_until(lambda: other.client().keys("coterie:barrier:*"), "the first to arrive")
         given.kill()
         self.assertEqual(coterie(*meet, "--url", f"{url},127.0.0.1:{other.resp_port}").returncode, 0)
@@ -38,9 +28,9 @@ class ClusterFlags(RecipeTest):
     def test_the_flag_wins_over_the_environment_and_mistakes_are_named(self):
         show = ["lock", self.name(), "--show"]
         dead = f"127.0.0.1:{free_ports(1)[0]}"
-        self.assertEqual(coterie(*show, "--url", dead, "--url", self.node.url(), "--zone", "east", COTERIE_URL="http://db").stderr, "")
+        self.assertEqual(coterie(*show, "--url", dead, "--url", self.node.url(), "--zone", "east", env={**os.environ, "COTERIE_URL": "http://db"}).stderr, "")
         for flags, reason in ([], "$COTERIE_URL: 'http://db'"), (["--url", dead, "--zone", "a b"], "--zone"):
-            wrong = coterie(*show, *flags, COTERIE_URL="http://db")
+            wrong = coterie(*show, *flags, env={**os.environ, "COTERIE_URL": "http://db"})
             self.assertEqual(wrong.returncode, 64)
             self.assertIn(reason, wrong.stderr)
 
@@ -50,16 +40,12 @@ class ClusterFlags(RecipeTest):
                       ["breaker", "--show"], ["cron", "add"], ["service", "list"]):
             with self.subTest(words):
                 more = ["@daily"] if "cron" in words else []
-                dashed = coterie(*words, "--name=-x", *more, "--json", COTERIE_URL=url)
+                dashed = coterie(*words, "--name=-x", *more, "--json", env={**os.environ, "COTERIE_URL": url})
                 self.assertEqual(dashed.returncode, 0, dashed.stderr)
                 if not more:
                     self.assertEqual(json.loads(dashed.stdout)["name"], "-x")
                 for mistake, code, reason in ((["-x"], 64, "--name=-x"), (["a", "--url", "http://db"], 64, "--url"),
                                               (["a", "--password-file", "/no/such/file"], 66, "--password-file"),
                                               (["a", "--password-file", os.devnull], 64, "--password-file")):
-                    wrong = coterie(*words, *mistake, *more, COTERIE_URL=url)
+                    wrong = coterie(*words, *mistake, *more, env={**os.environ, "COTERIE_URL": url})
                     self.assertEqual((wrong.returncode, reason in wrong.stderr), (code, True), wrong.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,7 +4,6 @@ import json
 import os
 import signal
 import subprocess
-import unittest
 
 from base import RecipeTest, coterie, harness
 
@@ -13,10 +12,8 @@ DAY = 86400
 
 class CommandTest(RecipeTest):
     def start(self, *arguments):
-        process = subprocess.Popen([harness.BINARY, *arguments], env={**os.environ, "COTERIE_URL": self.node.url()},
-                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        self.addCleanup(lambda: (process.kill(), process.stdout.close(), process.stderr.close(), process.wait()))
-        return process
+        return self.spawn(harness.BINARY, *arguments, env={**os.environ, "COTERIE_URL": self.node.url()}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE)
 
     def finish(self, process, code=0):
         """Returns the output, or after a failure also the errors."""
@@ -140,7 +137,3 @@ class Cache(CommandTest):
     def test_mistakes_are_explained(self):
         for arguments, words in [((), "--show"), (("--", "true"), "--ttl"), (("--ttl", "0", "--", "true"), "at least"), (("--show", "--invalidate"), "one of")]:
             self.assertIn(words, self.coterie("cache", "a", *arguments, code=64))
-
-
-if __name__ == "__main__":
-    unittest.main()

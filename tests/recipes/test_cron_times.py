@@ -9,7 +9,6 @@ import pathlib
 import random
 import struct
 import sys
-import unittest
 import zoneinfo
 
 from base import RecipeTest, coterie
@@ -186,4 +185,3 @@ if __name__ == "__main__":
     if "--all-zones" in sys.argv:
         sys.argv.remove("--all-zones")
         ZONES, YEARS = sorted({zone_file(name): name for name in zoneinfo.available_timezones()}.values()), [2011, 2027, 2038, 2060]
-    unittest.main()

@@ -10,10 +10,10 @@ import sys
 import tempfile
 import unittest
 
-from base import ROOT, RecipeTest
+from base import RecipeTest
 
 import coterie
-from harness import BINARY, PATIENCE_S, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, ROOT, free_ports, run_program, wait_until
 
 GUIDE = (ROOT / "docs/recipes/dns.md").read_text()
 COMMANDS = [line for block in re.findall(r"^```sh\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL) for line in block.splitlines()]
@@ -43,14 +43,13 @@ def has_ipv6():
 @unittest.skipUnless(all(shutil.which(name, path=PATH) for name in ("dnsmasq", "dig", "pidwait")), "dnsmasq, dig or pidwait is not installed")
 class Dns(RecipeTest):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-dns-")))
         self.folder.chmod(0o755)  # for `nobody`
         self.ports = dict(zip(("8053", "8001", "8002"), map(str, free_ports(3))))
         shutil.copytree(ROOT / "examples/dns", self.folder / "examples/dns")
         settings = self.folder / "examples/dns/dnsmasq.conf"
         settings.write_text(self.with_free_ports(settings.read_text()))
         (self.folder / "bin").mkdir()
-        (self.folder / "bin/coterie").symlink_to(os.path.abspath(BINARY))
+        (self.folder / "bin/coterie").symlink_to(BINARY)
         self.own_node = self.cluster(1)[1]
         self.options = {"cwd": self.folder, "stdin": subprocess.DEVNULL, "umask": 0o022,
                         "env": {**os.environ, "PATH": f"{self.folder}/bin:{PATH}", "HOME": str(self.folder), "COTERIE_URL": self.own_node.url()}}
@@ -117,8 +116,7 @@ class Dns(RecipeTest):
                 self.shell(command)
         (self.folder / "page").write_text("found by name")
         url = f"http://web.service.internal.:{self.ports['8001']}/page"
-        fetched = subprocess.run([sys.executable, "-c", UNCHANGED_PROGRAM, self.ports["8053"], url], capture_output=True, text=True, timeout=PATIENCE_S,
-                                 env={**os.environ, "RES_OPTIONS": "no-reload"})
+        fetched = run_program(sys.executable, "-c", UNCHANGED_PROGRAM, self.ports["8053"], url, env={**os.environ, "RES_OPTIONS": "no-reload"})
         self.assertEqual(fetched.stdout, "found by name\n", fetched.stderr)
         self.stop_jobs()
         self.shell(COMMANDS[-1])
@@ -204,7 +202,3 @@ class Dns(RecipeTest):
         self.await_records("web", "A", "127.0.0.2")
         self.await_records("_web._tcp", "SRV", "0 1 80 7f000002.web.service.internal.")
         self.await_no_name("other")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,13 +3,11 @@
 import json
 import re
 import subprocess
-import unittest
 
 import base
-import certificates
 import coterie
 from coterie.objects import library
-from harness import BINARY, PATIENCE_S, in_threads
+from harness import BINARY, PATIENCE_S, ROOT, in_threads, serve_tls
 
 
 class Libraries(base.RecipeTest):
@@ -40,11 +38,9 @@ class Libraries(base.RecipeTest):
 
     def test_the_documented_user_can_use_its_own_objects_over_tls(self):
         cluster = self.cluster(1, start=False)
-        authority = certificates.Authority(cluster.directory)
-        cluster.flags = authority.issue("node").flags()
-        cluster.connect_with_tls(authority)
+        authority = serve_tls(cluster)
         node = cluster.start()[1]
-        page = (base.ROOT / "docs/recipes/functions.md").read_text()
+        page = (ROOT / "docs/recipes/functions.md").read_text()
         node.client().execute_command(*re.search(r"ACL SETUSER shop (.+\n)+", page)[0].split())
         admin = ["--url", node.url(), "--cacert", authority.certificate]
         shop = ["--url", node.url().replace("//", "//shop:secret@"), *admin[2:]]
@@ -69,7 +65,3 @@ class Libraries(base.RecipeTest):
         with coterie.Client(node.url(), username="shop", password="secret", ca_file=authority.certificate) as client:
             in_threads(2, lambda _: coterie.Barrier(client, "shop-a", 2).wait(PATIENCE_S))
         self.assertEqual(node.client().execute_command("ACL", "LOG"), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,7 +3,6 @@
 import asyncio
 import concurrent.futures
 import re
-import unittest
 
 from base import RecipeTest, coterie
 from harness import PATIENCE_S, in_threads, wait_until
@@ -211,7 +210,3 @@ class Elections(LineTest):
             self.assertIsNone(await election.leader())
 
         asyncio.run(asyncio.wait_for(main(), PATIENCE_S))
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

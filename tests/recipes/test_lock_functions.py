@@ -5,8 +5,7 @@ import unittest
 import redis
 
 from base import coterie, shared_node
-from beside_redis import RedisServer
-from harness import wait_until
+from harness import RedisServer, wait_until
 
 LONG, SHORT = 3_600_000, 100  # a lease that never ends in a test, and one whose end a test waits for
 
@@ -260,7 +259,3 @@ class OnRedis(Rules, unittest.TestCase):
         cls.addClassCleanup(server.close)
         server.wait_ready()
         cls.client = redis.Redis("127.0.0.1", server.port, decode_responses=True, socket_timeout=60)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -7,28 +7,11 @@ import random
 import re
 import unittest
 
-from base import ROOT, RecipeTest, coterie, harness
+from base import RecipeTest, coterie, harness
 from coterie.objects import object_key
-from forwarder import Forwarder
+from harness import ROOT, forward_peers
 from guides import Guide
 from tap import Tap
-
-
-class Gate(Forwarder):
-    """Stands before the peer port of a node, and ends the connections that come from the refused nodes."""
-
-    def __init__(self, node):
-        self.refused = set()
-        super().__init__(node.peer_port)
-
-    def _recorder(self):
-        preamble = bytearray()
-
-        def carry(data):
-            preamble.extend(data[:16 - len(preamble)])
-            if int.from_bytes(preamble[8:], "little") in self.refused:
-                raise ConnectionResetError
-        return carry
 
 
 class MergingTest(RecipeTest):
@@ -45,11 +28,7 @@ class MergingTest(RecipeTest):
 class Partitions(MergingTest):
     def linked_cluster(self, count=3, shards=0):
         cluster = self.cluster(count, start=False, shards=shards)
-        self.ports = {node.number: Gate(node) for node in cluster.nodes}
-        for node in cluster.nodes:
-            self.addCleanup(self.ports[node.number].close)
-            node.flags += ["--peer-listen", node.peer_address(), "--announce-peer", f"127.0.0.1:{self.ports[node.number].port}"]
-        cluster.addresses = lambda: ",".join(f"{number}=127.0.0.1:{port.port}" for number, port in self.ports.items())
+        self.ports = forward_peers(self, cluster)
         return cluster.start()
 
     def cut(self, *numbers):
@@ -307,7 +286,3 @@ class Page(unittest.TestCase):
         guide = Guide(self, "merging.md", "--relay")
         expected = re.findall(r"^print.*  # (.*)", guide.block("python"), re.MULTILINE)
         self.assertEqual((guide.run_python(), len(expected)), (expected, 4))
-
-
-if __name__ == "__main__":
-    unittest.main()

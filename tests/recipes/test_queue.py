@@ -2,12 +2,10 @@
 
 import asyncio
 import concurrent.futures
-import unittest
 
 import redis
 
 from base import RecipeTest, coterie, harness
-from beside_redis import RedisServer
 from coterie.objects import library, object_key
 
 coterie._queue_logic._GRACE = harness.PATIENCE_S  # no request is given up on a slow machine
@@ -364,9 +362,7 @@ class Data(QueueTest):
         self.assertEqual(self.keys(), [])
 
     def test_the_library_runs_on_redis(self):
-        server = RedisServer()
-        self.addCleanup(server.close)
-        server.wait_ready()
+        server = self.start_redis()
         plain = self.enterContext(redis.Redis(port=server.port))
         plain.execute_command("FUNCTION", "LOAD", library("queue").source)
 
@@ -387,7 +383,3 @@ class Data(QueueTest):
         for call in (words.split(" ") for words in wrong):
             self.assertEqual(self.refusal(self.fcall, *call), "INVALID", call[:8])
         self.assertEqual(self.keys(), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,11 +2,9 @@
 
 import json
 import subprocess
-import unittest
 
 from base import RecipeTest, coterie, harness
-from logins import basic
-from metrics_page import metrics
+from harness import basic, metrics
 
 STATES = "waiting", "delayed", "blocked", "running", "dead"
 
@@ -83,7 +81,3 @@ class AllQueues(RecipeTest):
         self.assertEqual(([metrics(node)[f'jobs{{group="{group}",state="blocked"}}'] for group in (1, 2, 3)], sum(depths(node).values())), ([0, 3, 3], 30))
         coterie.Queue(client, "a").take(ttl=600).ack(writes=[("INCR", "b")])
         self.assertEqual({name: one.waiting for name, one in coterie.Queue.inspect_all(client).items()}, {"a": 3, "b": 1})
-
-
-if __name__ == "__main__":
-    unittest.main()

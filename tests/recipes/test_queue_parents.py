@@ -1,7 +1,5 @@
 """Jobs that wait for others."""
 
-import unittest
-
 from test_queue import LONG, ODD, QueueTest, coterie, harness
 
 NewJob = coterie.NewJob
@@ -99,7 +97,3 @@ class Parents(QueueTest):
         self.assertEqual((self.queue.purge_all(), self.queue.inspect().blocked), (1000, 0))
         self.assertRaises(coterie.QueueEmpty, self.take, 0)
         self.assertEqual(set(self.keys()) - {":wake"}, set())
-
-
-if __name__ == "__main__":
-    unittest.main()

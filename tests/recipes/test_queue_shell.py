@@ -1,11 +1,8 @@
 """`coterie queue`, also together with the Python classes."""
 
 import json
-import pathlib
 import signal
 import subprocess
-import tempfile
-import unittest
 
 from base import RecipeTest, coterie, harness
 
@@ -17,16 +14,12 @@ class QueueShell(RecipeTest):
         self.queue_name = self.name() + ODD
         self.queue = coterie.Queue(self.client(), self.queue_name)
         self.queue.configure(attempts=2, backoff=0)
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def start(self, verb, *words):
         dashes = words.index("--") if "--" in words else len(words)
-        process = subprocess.Popen([harness.BINARY, "queue", verb, self.queue_name, *words[:dashes], "--url", self.node.url(), *words[dashes:]],
-                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                   env={"PATH": "/usr/bin:/bin", "TMPDIR": str(self.folder), "FOLDER": str(self.folder)})
-        self.enterContext(process)
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(harness.BINARY, "queue", verb, self.queue_name, *words[:dashes], "--url", self.node.url(), *words[dashes:], stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                          env={"PATH": "/usr/bin:/bin", "TMPDIR": str(self.folder), "FOLDER": str(self.folder)})
 
     def ends(self, process, code=0, data=None):
         output, self.errors = process.communicate(data, timeout=harness.PATIENCE_S)
@@ -160,7 +153,3 @@ class QueueShell(RecipeTest):
                       ["purge", "a", "--all"], ["dead", "--count", "1001"], ["configure", "--max-length", "-1"], ["wrok"]):
             self.shell(*words, code=64)
         self.assertEqual(self.queue.inspect().waiting, 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,7 +3,6 @@
 import asyncio
 import datetime
 import logging
-import unittest
 
 from test_queue import QueueTest, coterie
 
@@ -77,7 +76,3 @@ class Values(QueueTest):
         for call, *arguments in ((coterie.Queue, other, "q"), (coterie.asyncio.Queue, self.cluster_client, "q"), (coterie.Queue.inspect_all, other),
                                  (coterie.Worker, coterie.asyncio.Queue(other, "q"), repr), (coterie.asyncio.Worker, self.queue, repr)):
             self.assertRaisesRegex(TypeError, "needs a coterie", call, *arguments)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -222,7 +222,3 @@ class Tasks(WorkerTest):
         self.queue.put_many(["x"] * 10)
         asyncio.run(self.worker(handle, concurrency=4).run(max_jobs=6))
         self.assertEqual(self.queue.inspect()[:5], (4, 0, 0, 0, 6))
-
-
-if __name__ == "__main__":
-    unittest.main()

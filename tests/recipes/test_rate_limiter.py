@@ -4,7 +4,6 @@ import asyncio
 import fractions
 import math
 import random
-import unittest
 
 from base import RecipeTest, coterie, harness
 from coterie.objects import Library, Object, library, object_key
@@ -103,7 +102,3 @@ class WithOwnClock(RecipeTest):
         self.assertEqual([self.call(5200, "cancel", tickets[i]) for i in (3, 3, 2)], [1, 0, 1])
         self.assertEqual(self.call(5334, "cancel", tickets[1]), 0)
         self.assertEqual(self.call(5334, "take", 3, 1000, "BURST", 1)[:2], [0, 333])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -310,7 +310,3 @@ class Picking(unittest.TestCase):
         self.assertEqual(self.shares(before, 800), {"a": 103, "b": 216, "c": 481})  # as in registry_picker_test.cc
         for key in map(str, range(200)):
             self.assertIn(before.pick(key).instance, [self.INSTANCES[0], after.pick(key).instance])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -15,11 +15,11 @@ import tempfile
 import threading
 import unittest
 
-from base import ROOT, RecipeTest
+from base import RecipeTest
 
 import coterie
 from coterie.objects import object_key
-from harness import BINARY, PATIENCE_S, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, ROOT, free_ports, run_program, wait_until
 
 HOSTILE = "a b\"'{}{{count}}#\\$HOME\n    server evil 127.0.0.1:1\r\0\udcff"
 QUICK_CHECKS = ["--check-interval", "250ms", "--rise", "1", "--fall", "2"]
@@ -49,8 +49,6 @@ class Backend(http.server.ThreadingHTTPServer):
 
 class ServiceTest(RecipeTest):
     def setUp(self):
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="coterie-service-"))
-        self.addCleanup(shutil.rmtree, self.folder)
         self.use(self.node)
 
     def use(self, node):
@@ -58,12 +56,10 @@ class ServiceTest(RecipeTest):
         self.service = coterie.Service(self.client([node]), self.service_name)
 
     def command(self, action, *words):
-        return [os.path.abspath(BINARY), "service", action, self.service_name, "--url", self.url, *map(str, words)]
+        return [BINARY, "service", action, self.service_name, "--url", self.url, *map(str, words)]
 
     def run_to_end(self, *words, status=0):
-        done = subprocess.run(self.command(*words), capture_output=True, text=True, timeout=2 * PATIENCE_S, cwd=self.folder, stdin=subprocess.DEVNULL)
-        self.assertEqual(done.returncode, status, (words, done.stderr))
-        return done
+        return run_program(*self.command(*words), cwd=self.folder, code=status)
 
     def start(self, *words):
         return self.start_program(self.command(*words))
@@ -270,8 +266,7 @@ class HAProxy(ServiceTest):
         haproxy = self.start_program(["haproxy", "-W", "-f", "haproxy.cfg"])
         self.await_backends()
         # HAProxy ignores the signal while it is loading, so the command repeats it until there is a new worker.
-        reload = f"""import os, signal, sys
-sys.path.insert(0, {str(ROOT / "tests/e2e")!r})
+        reload = f"""import os, signal
 from harness import wait_until
 workers = lambda: set(open("/proc/{haproxy.pid}/task/{haproxy.pid}/children").read().split())
 before = workers()
@@ -299,9 +294,4 @@ wait_until(lambda: workers() - before or os.kill({haproxy.pid}, signal.SIGUSR2),
         self.assertEqual(len(servers), 2, text)
         self.assertRegex(servers[0], r"^    server 127.0.0.1:1 127.0.0.1:1 cookie [\w.:]+ weight 1 backup  # zone [\w.:]+$")
         self.assertEqual(servers[1], "    server ::1:1 [::1]:1 cookie _ weight 1  # zone east")
-        checked = subprocess.run(["haproxy", "-c", "-f", self.folder / "haproxy.cfg"], capture_output=True, text=True, timeout=PATIENCE_S)
-        self.assertEqual(checked.returncode, 0, checked.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()
+        run_program("haproxy", "-c", "-f", self.folder / "haproxy.cfg", code=0)

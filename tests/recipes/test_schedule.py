@@ -2,7 +2,6 @@
 
 import asyncio
 import datetime
-import unittest
 
 from base import RecipeTest, coterie, harness
 from coterie.objects import Object, library, object_key
@@ -223,7 +222,3 @@ class WithWorkers(ScheduleTest):
 
         harness.in_threads(3, work)
         self.assertEqual(sorted(taken), runs)
-
-
-if __name__ == "__main__":
-    unittest.main()

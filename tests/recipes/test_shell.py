@@ -12,7 +12,6 @@ import subprocess
 import sys
 import tempfile
 import termios
-import unittest
 
 import base
 from harness import BINARY, PATIENCE_S, free_ports, wait_until
@@ -39,9 +38,7 @@ def line(process):
 class ShellTest(base.RecipeTest):
     def start(self, *words, url=None, **options):
         options = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "bufsize": 0, "start_new_session": True, **options}
-        process = self.enterContext(subprocess.Popen([BINARY, *words], env={**os.environ, "COTERIE_URL": url or self.node.url()}, **options))
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(BINARY, *words, env={**os.environ, "COTERIE_URL": url or self.node.url()}, **options)
 
     def end(self, process, code, stdin=None):
         out, err = process.communicate(stdin, PATIENCE_S)
@@ -252,7 +249,7 @@ class Terminal(ShellTest):
         self.addCleanup(shell.kill)
         self.seen = b""
         self.expect("prompt>")
-        self.lock = shlex.join([os.path.abspath(BINARY), "lock", self.name(), *LONG, "--"])
+        self.lock = shlex.join([BINARY, "lock", self.name(), *LONG, "--"])
 
     def type(self, text):
         os.write(self.terminal, text.encode())
@@ -359,7 +356,3 @@ class Barrier(ShellTest):
         self.end(failing, 3)
         self.end(other, 80)
         self.assertEqual(state(child), "Z")
-
-
-if __name__ == "__main__":
-    unittest.main()

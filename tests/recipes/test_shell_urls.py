@@ -1,24 +1,16 @@
 """A URL means the same in every subcommand as in the clients (scenarios/), and no part of it, and no flag, is dropped in silence."""
 
 import os
-import pathlib
-import subprocess
 import sys
-import tempfile
-import unittest
 
-from base import ROOT, RecipeTest, coterie
-from certificates import Authority
-from harness import BINARY, free_ports
+from base import RecipeTest, coterie
+from harness import BINARY, ROOT, free_ports, run_program, serve_tls
 
 
 class Shell(RecipeTest):
-    def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-
     def shell(self, *words, code=0, stdin="", **environment):
-        variables = {**os.environ, "COTERIE_URL": "", "BINARY": os.path.abspath(BINARY), "PYTHONPATH": str(ROOT / "python"), **environment}
-        done = subprocess.run([variables["BINARY"], *map(str, words)], input=stdin, capture_output=True, text=True, timeout=120, cwd=self.folder, env=variables)
+        variables = {**os.environ, "COTERIE_URL": "", "BINARY": BINARY, "PYTHONPATH": str(ROOT / "python"), **environment}
+        done = run_program(variables["BINARY"], *words, input=stdin, cwd=self.folder, env=variables)
         self.assertIn(done.returncode, code if isinstance(code, tuple) else (code,), done.stderr)
         self.assertNotIn("secret", done.stderr)
         return done
@@ -99,9 +91,7 @@ class Flags(Shell):
 class Children(Shell):
     def test_a_command_reaches_the_cluster_as_its_parent_does(self):
         cluster = self.cluster(1, start=False)
-        authority = Authority(cluster.directory)
-        cluster.flags = [*authority.issue("node").flags(), "--requirepass", "secret"]
-        cluster.connect_with_tls(authority)
+        authority = serve_tls(cluster, "--requirepass", "secret")
         cluster.client_options["password"] = "secret"
         node = cluster.start()[1]
         (self.folder / "a, b@c&d").write_text("secret\n")
@@ -120,7 +110,3 @@ class Children(Shell):
         self.shell("queue", "work", name, "--max-jobs", 1, "--url", url, "--", "sh", "-c", '"$BINARY" quote RPUSH "$0" "$@" >>"$COTERIE_WRITES"',
                    name, *map(os.fsdecode, values))
         self.assertEqual(self.client().lrange(name, 0, -1), values)
-
-
-if __name__ == "__main__":
-    unittest.main()

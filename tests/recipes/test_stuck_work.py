@@ -2,12 +2,10 @@
 
 import json
 import subprocess
-import unittest
 
 from base import RecipeTest, harness
-from logins import basic
-from metrics_page import metrics
-from test_monitoring import request
+from harness import basic, coterie, metrics
+from operations.test_monitoring import request
 from work_scene import HOUR_MS, KINDS, STUCK, Scene, names, work, work_when
 
 FAST = ["--fsync", "never"]
@@ -18,7 +16,7 @@ HEALTHY = {"queues": ["thumbnails", "invoices"], "schedules": ["yearly"], "locks
 
 
 def run(url, *words):
-    return subprocess.run([harness.BINARY, *words[:2], "--url", url, *words[2:]], capture_output=True, text=True, timeout=harness.PATIENCE_S)
+    return coterie(*words[:2], "--url", url, *words[2:])
 
 
 def listed(url, subcommand):
@@ -93,9 +91,7 @@ class Stuck(RecipeTest):
     def test_a_service_whose_watcher_has_removed_the_last_instance(self):
         node = self.cluster(1, FAST)[1]
         Scene(node.client()).call("registry", "register", "web", "owner", "10.0.0.7:80", 100, "up")
-        watcher = subprocess.Popen([harness.BINARY, "service", "watch", "web", "--url", node.url()], stdout=subprocess.DEVNULL)
-        self.addCleanup(watcher.wait)
-        self.addCleanup(watcher.kill)
+        watcher = self.spawn(harness.BINARY, "service", "watch", "web", "--url", node.url(), stdout=subprocess.DEVNULL)
         harness.wait_until(lambda: not node.client().exists("coterie:service:{web}"), "the instance to be removed")
         view = work_when(node, lambda view: view["services"], "the service to be known by its watcher")
         self.assertEqual((names(view)["services"], stuck(view)), (["web"], [0, 0, 0, 1]))
@@ -233,12 +229,7 @@ class WholeCluster(RecipeTest):
         work_when(cluster[2], lambda view: view["totals"]["locks"] == 400, "all locks to be counted")
 
     def test_a_witness_shows_the_totals_and_gets_no_names(self):
-        cluster = self.cluster(3, FAST, start=False)
-        cluster[3].flags = ["--witness"]
-        Scene(cluster.start()[1].client()).healthy()
+        cluster = self.cluster(3, FAST, witness=3)
+        Scene(cluster[1].client()).healthy()
         view = work_when(cluster[3], lambda view: view["totals"]["open_breakers"] == 1, "the witness to have the totals")
         self.assertEqual((view["totals"]["locks"], names(view)), (2, dict.fromkeys(KINDS, [])))
-
-
-if __name__ == "__main__":
-    unittest.main()

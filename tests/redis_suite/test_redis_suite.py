@@ -27,7 +27,3 @@ class RedisSuite(ClusterTest):
         for name in os.environ.get("FILES", "").split() or wanted:
             with self.subTest(name):
                 self.assertGreaterEqual(passed.get(name, 0), wanted[name] - (name in RACING))
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -81,9 +81,10 @@ def expected(r):
 
 
 def main():
-    harness.BINARY, folder = sys.argv[1], pathlib.Path(sys.argv[2])
+    program, folder = sys.argv[1], pathlib.Path(sys.argv[2])
     folder.mkdir(parents=True, exist_ok=True)
     cluster = harness.Cluster(1)
+    cluster.binary = program
     try:
         r = connect(cluster.start()[1].resp_port)
         level = int(sys.argv[3]) if len(sys.argv) > 3 else 1

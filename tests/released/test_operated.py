@@ -1,20 +1,16 @@
 """Every version opens what earlier ones have stored from feature level 7 on: a compressed snapshot, a backlog of EVENTUAL, a changed list of
 members and a backup, each in the clear and encrypted. They are in the files operated.tar.xz in the folders beside this one.
-`test_operated.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+`tests/run tests/released/test_operated.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
 
 import contextlib
 import json
 import pathlib
-import subprocess
 import sys
 import tarfile
-import unittest
+
+import harness
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "e2e"))
-
-import harness  # noqa: E402
-
 FORMS = ("clear", "encrypted")
 LINES = "".join(f"line {i} of a document\n" for i in range(100))
 DOCUMENT = LINES.ljust(200_000, "\0") + LINES  # several compressed blocks, from a short log
@@ -35,8 +31,7 @@ def start(cluster, form):
 
 
 def run(cluster, form, *words):
-    done = subprocess.run([harness.BINARY, *map(str, words), *key_flags(cluster, form, "--key-file")], capture_output=True, text=True, timeout=120)
-    assert done.returncode == 0, done.stdout + done.stderr
+    harness.coterie(*words, *key_flags(cluster, form, "--key-file"), code=0)
 
 
 def fill(cluster, form):
@@ -116,6 +111,4 @@ class Operated(harness.ClusterTest):
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--make"]:
-        make(pathlib.Path(sys.argv[2]))
-    else:
-        unittest.main()
+        sys.exit(make(pathlib.Path(sys.argv[2])))

@@ -5,17 +5,13 @@ import itertools
 import json
 import os
 import pathlib
-import subprocess
-import sys
 import tarfile
 import unittest
 
+import make
+from make import harness
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
-
-import make  # noqa: E402
-from make import harness  # noqa: E402
-
 FOLDERS = sorted(path.parent for path in HERE.glob("*/expected.json"))
 
 
@@ -60,11 +56,5 @@ class Released(unittest.TestCase):
 
     def test_old_entries_have_the_effect_that_they_had(self):
         for cluster, expected in self.each():
-            replayed = subprocess.run([os.environ.get("COTERIE_REPLAY", "build/release/replay"),
-                                       cluster[1].data, str(expected["applied"])],
-                                      capture_output=True, text=True, check=True)
+            replayed = harness.run_program(os.environ.get("COTERIE_REPLAY", "build/release/replay"), cluster[1].data, expected["applied"], code=0)
             self.assertEqual(replayed.stdout.strip(), expected["digest"])
-
-
-if __name__ == "__main__":
-    unittest.main()

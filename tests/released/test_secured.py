@@ -1,5 +1,5 @@
 """Every version opens the encrypted data of earlier ones, with their users, limits and quotas: the files secured.tar.xz in the folders beside
-this one. `test_secured.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+this one. `tests/run tests/released/test_secured.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
 
 import contextlib
 import pathlib
@@ -9,11 +9,9 @@ import unittest
 
 import redis
 
+import harness
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "e2e"))
-
-import harness  # noqa: E402
-
 NAMES = ("in_snapshot", "in_log")
 
 
@@ -67,6 +65,4 @@ class Secured(unittest.TestCase):
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--make"]:
-        make(pathlib.Path(sys.argv[2]))
-    else:
-        unittest.main()
+        sys.exit(make(pathlib.Path(sys.argv[2])))

@@ -1,26 +1,21 @@
 """Every version opens what earlier ones have stored from feature level 9 on: a sharded node that was killed in the middle of a move, and its
 backup. They are in the files sharded.tar.xz in the folders beside this one.
-`test_shards.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+`tests/run tests/released/test_shards.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
 
 import contextlib
 import pathlib
-import subprocess
 import sys
 import tarfile
-import unittest
+
+import harness
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "e2e"))
-
-import harness  # noqa: E402
-
 KEYS = {f"key:{i}": f"value {i} " * 20 for i in range(1000)}
 LIBRARY = "#!lua name=stored\nredis.register_function('answer', function() return 42 end)"
 
 
 def run(*words):
-    done = subprocess.run([harness.BINARY, *map(str, words)], capture_output=True, text=True, timeout=120)
-    assert done.returncode == 0, done.stdout + done.stderr
+    harness.coterie(*words, code=0)
 
 
 def write_across_groups(client, name):
@@ -110,6 +105,4 @@ class Shards(harness.ClusterTest):
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--make"]:
-        make(pathlib.Path(sys.argv[2]))
-    else:
-        unittest.main()
+        sys.exit(make(pathlib.Path(sys.argv[2])))

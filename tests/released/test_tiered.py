@@ -1,6 +1,6 @@
 """Every version opens the value files, blocks, increments and indexes that earlier ones have written, with and without encryption and tiering.
 They are in the files tiered.tar.xz in the folders beside this one.
-`test_tiered.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+`tests/run tests/released/test_tiered.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
 
 import contextlib
 import itertools
@@ -8,13 +8,10 @@ import pathlib
 import struct
 import sys
 import tarfile
-import unittest
+
+import harness
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "e2e"))
-
-import harness  # noqa: E402
-
 ALL_COLD = ["--tiering", "yes", "--tiering-cache", "0"]
 KINDS = ("plain", "encrypted")
 ITEMS = [f"item {number:03} " * 5 for number in range(100)]
@@ -133,6 +130,4 @@ class Tiered(harness.ClusterTest):
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--make"]:
-        make(pathlib.Path(sys.argv[2]))
-    else:
-        unittest.main()
+        sys.exit(make(pathlib.Path(sys.argv[2])))

@@ -1,17 +1,14 @@
 """Every version opens the reused segments and the witness that earlier ones have written, in the files witnessed.tar.xz in the folders beside this one.
-`test_witnessed.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+`tests/run tests/released/test_witnessed.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
 
 import contextlib
 import pathlib
 import sys
 import tarfile
-import unittest
+
+import harness
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "e2e"))
-
-import harness  # noqa: E402
-
 LARGE = "x" * 1_000_000
 
 
@@ -57,6 +54,4 @@ class Witnessed(harness.ClusterTest):
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--make"]:
-        make(pathlib.Path(sys.argv[2]))
-    else:
-        unittest.main()
+        sys.exit(make(pathlib.Path(sys.argv[2])))

@@ -14,7 +14,7 @@ from sites import ROOT, build, destination, main
 sys.path.insert(0, str(ROOT / "tests/picture"))
 sys.path.insert(0, str(ROOT / "tests/e2e"))
 from browser import Browser  # noqa: E402
-from test_usual_terms import GUIDES  # noqa: E402
+from manual.test_usual_terms import GUIDES  # noqa: E402
 
 WIDE, NARROW = (1366, 900), (360, 780)
 RESULTS = "[...document.querySelectorAll('#results a')].map(link => link.getAttribute('href').split('#')[0])"

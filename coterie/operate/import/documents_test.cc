@@ -1,4 +1,4 @@
-// JSON documents in an import. tests/e2e/test_documents.py has real servers.
+// JSON documents in an import. tests/e2e/commands/test_documents.py has real servers.
 #include "coterie/operate/import/documents.h"
 
 #include <string>

@@ -1,5 +1,5 @@
 // The parts of an import that do no I/O, on files and streams that are made by hand.
-// tests/e2e/test_import.py has real servers.
+// tests/e2e/import/test_import.py has real servers.
 #include <string>
 #include <vector>
 

@@ -1,4 +1,4 @@
-// Both protocols against bytes written by hand. tests/e2e/test_bench.py has the real servers.
+// Both protocols against bytes written by hand. tests/e2e/bench/test_bench.py has the real servers.
 #include "coterie/tools/load/codec.h"
 
 #include <gmock/gmock.h>

@@ -1,5 +1,5 @@
 // Runs against a server that gives all the same answer: a run that saw nothing is no pass, and one
-// that is interrupted ends at once. Real stores and real clusters are tests/e2e/test_torture.py's.
+// that is interrupted ends at once. Real stores and real clusters are tests/e2e/replication/test_torture.py's.
 #include "coterie/tools/torture/torture.h"
 
 #include <atomic>

@@ -4,14 +4,12 @@ import asyncio
 import json
 import os
 import pathlib
-import subprocess
 import sys
 import tempfile
-import unittest
 
-from harness import BINARY, PATIENCE_S, ClusterTest
+from harness import BINARY, ROOT, ClusterTest, run_program
 
-BENCH = pathlib.Path(__file__).resolve().parents[3] / "bench"
+BENCH = ROOT / "bench"
 sys.path.insert(0, str(BENCH))
 
 from production import LOADS  # noqa: E402
@@ -42,14 +40,9 @@ class Production(ClusterTest):
 
     def test_the_report_begins_with_the_worst_ratio(self):
         results = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "results.jsonl"
-        said = subprocess.run([BENCH / "run", *"production --loads jobs --rounds 1 --seconds 0.2 --distances 2".split()], capture_output=True, text=True,
-                              timeout=4 * PATIENCE_S, env={**os.environ, "COTERIE_BINARY": BINARY, "COTERIE_BENCH_RESULTS": str(results)})
-        self.assertEqual(said.returncode, 0, said.stderr)
+        said = run_program(BENCH / "run", *"production --loads jobs --rounds 1 --seconds 0.2 --distances 2".split(),
+                           env={**os.environ, "COTERIE_BINARY": BINARY, "COTERIE_BENCH_RESULTS": str(results)}, code=0)
         rows = sorted(json.loads(results.read_text())["rows"], key=lambda row: row["ratio"])
         printed = [line.split(", ")[1] for line in said.stdout.splitlines() if line.startswith("| jobs")]
         self.assertEqual(printed, [row["shape"] for row in rows])
         self.assertCountEqual(printed, ["plain", "sharded", "tiered"])
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -1,30 +1,23 @@
 """The generated figures of README.md and docs/performance.md are those of bench/results.jsonl."""
 
 import json
-import pathlib
 import shutil
-import subprocess
-import tempfile
-import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+from harness import ROOT, ClusterTest, run_program
 
 
-class Publish(unittest.TestCase):
+class Publish(ClusterTest):
     def setUp(self):
-        self.copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")))
         for path in "README.md", "docs/performance.md", "docs/concepts/sharding.md", "docs/operate/tiering.md", "bench/results.jsonl":
-            (self.copy / path).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(ROOT / path, self.copy / path)
-        self.readme = self.copy / "README.md"
+            (self.folder / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / path, self.folder / path)
+        self.readme = self.folder / "README.md"
 
     def publish(self, *flags, code=0):
-        done = subprocess.run([ROOT / "bench/publish.py", "--root", self.copy, *flags], capture_output=True, text=True, timeout=60)
-        self.assertEqual(done.returncode, code, done.stderr)
-        return done.stderr
+        return run_program(ROOT / "bench/publish.py", "--root", self.folder, *flags, code=code).stderr
 
     def record_slow_transactions(self, rounds):
-        results = self.copy / "bench/results.jsonl"
+        results = self.folder / "bench/results.jsonl"
         run = next(run for run in map(json.loads, results.read_text().splitlines()) if "before_builds" in run)
         run |= {"when": "2999-01-01T00:00:00Z", "processor_model": "another processor", "rounds": rounds}
         run["rows"]["multi"] = {server: {"per_s": 1234, "ratio": 0.01} for server in run["rows"]["multi"]}
@@ -50,12 +43,12 @@ class Publish(unittest.TestCase):
         self.publish("--check")
 
     def page_after_locks(self, command):
-        results = self.copy / "bench/results.jsonl"
+        results = self.folder / "bench/results.jsonl"
         run = [run for run in map(json.loads, results.read_text().splitlines()) if run["bench"] == "locks"][-1]
         run |= {"when": "2999-01-01T00:00:00Z", "command": command, "commit": "another-commit"}
         results.write_text(results.read_text() + json.dumps(run) + "\n")
         self.publish()
-        return (self.copy / "docs/performance.md").read_text()
+        return (self.folder / "docs/performance.md").read_text()
 
     def test_a_table_from_another_build_says_so(self):
         self.assertEqual(self.page_after_locks("bench/run locks --program locks_bench").count("another-commit"), 1)
@@ -67,7 +60,3 @@ class Publish(unittest.TestCase):
         self.record_slow_transactions(rounds=1)
         self.publish()
         self.assertNotIn("| 0.01 |", self.readme.read_text())
-
-
-if __name__ == "__main__":
-    unittest.main()

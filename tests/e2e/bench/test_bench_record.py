@@ -2,30 +2,19 @@
 
 import json
 import os
-import pathlib
-import shutil
-import subprocess
-import tempfile
 import unittest
 
-from harness import BINARY, SANITIZER, long_test, usual_elections
-
-SOURCE = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[3]))
+from harness import BINARY, ROOT, SANITIZER, ClusterTest, coterie, long_test, run_program, usual_elections
 
 
 def check(path):
-    return subprocess.run([BINARY, "check", str(path), "--model", "kv"], capture_output=True, text=True)
+    return coterie("check", path, "--model", "kv")
 
 
-class Record(unittest.TestCase):
-    def setUp(self):
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="coterie-e2e-bench-"))
-        self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
-
+class Record(ClusterTest):
     def bench(self, *words):
         results = self.folder / "results.jsonl"
-        return subprocess.run([str(SOURCE / "bench" / "run"), *words], capture_output=True, text=True, timeout=300,
-                              env={**os.environ, "COTERIE_BINARY": BINARY, "COTERIE_BENCH_RESULTS": str(results)})
+        return run_program(ROOT / "bench" / "run", *words, timeout=300, env={**os.environ, "COTERIE_BINARY": BINARY, "COTERIE_BENCH_RESULTS": str(results)})
 
     @long_test
     @usual_elections
@@ -92,10 +81,5 @@ class Outcomes(unittest.TestCase):
                    "r.add(1, 'set', 'k', 'v', 1, 2, True, None);"
                    "r.add(1, 'get', 'k', None, 1, 2, None, None);"
                    "print([(one['outcome'], one.get('result', '-')) for one in r.lines()])")
-        said = subprocess.run(["/usr/bin/python3", "-c", program], capture_output=True, text=True,
-                              env={**os.environ, "PYTHONPATH": str(SOURCE / "bench")})
+        said = run_program("/usr/bin/python3", "-c", program, env={**os.environ, "PYTHONPATH": str(ROOT / "bench")})
         self.assertEqual(said.stdout.strip(), "[('fail', '-'), ('unknown', '-'), ('ok', 'OK'), ('ok', None)]", said.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

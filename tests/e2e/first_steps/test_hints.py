@@ -1,28 +1,15 @@
 """The help is in order, and a usual mistake is answered with the right next step."""
 
-import os
-import pathlib
 import re
-import subprocess
-import tempfile
-import unittest
 
-from harness import BINARY, PATIENCE_S, ClusterTest, free_ports_for_up
+from harness import UpTest
 
 
-class Typing(ClusterTest):
-    def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")))
-        self.port = free_ports_for_up()
-
-    def coterie(self, line):
-        return subprocess.run([os.path.abspath(BINARY), *line.split()], cwd=self.folder, env={**os.environ, "COTERIE_URL": ""}, stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=PATIENCE_S)
-
+class Typing(UpTest):
     def expect(self, template, hints, code=64):
         for words, hint in hints.items():
             with self.subTest(words):
-                done = self.coterie(template.format(words))
+                done = self.typed(template.format(words))
                 self.assertEqual((done.returncode, done.stdout, done.stderr.count("\n")), (code, "", 1), done.stderr)
                 self.assertIn(hint, done.stderr)
                 self.assertNotIn("hunter2", done.stderr)
@@ -33,7 +20,7 @@ class Typing(ClusterTest):
             self.expect("serve --check-config {} file", {flag: hint}, code)
 
     def sections(self, line):
-        found = re.findall(r"^(\w.*):\n((?:  .*\n)+)", self.coterie(line).stdout, re.M)
+        found = re.findall(r"^(\w.*):\n((?:  .*\n)+)", self.typed(line).stdout, re.M)
         return {heading: re.findall(r"^  (\S+)", entries, re.M) for heading, entries in found}
 
     def test_the_help_has_short_sections_and_begins_with_up_and_serve(self):
@@ -68,8 +55,8 @@ class Typing(ClusterTest):
         self.expect(template, {"status --port 1": "use --url", "member list -p 1": "use --url", "doctor --tls": "rediss://", "bench -n 5": "--requests",
                                "status -a hunter2": "--password-file", f"status redis://:hunter2@127.0.0.1:{self.port}": "--url before it",
                                "status --sort": "--sort was not expected (see", "lock a show": "did you mean '--show'"})
-        self.assertIn("use --url", self.coterie(template.format("status -h localhost")).stderr)
-        self.assertEqual(self.coterie(template.format("status -h")).stderr, "")
+        self.assertIn("use --url", self.typed(template.format("status -h localhost")).stderr)
+        self.assertEqual(self.typed(template.format("status -h")).stderr, "")
 
     def test_a_command_without_its_dashes(self):
         runners = "lock", "elect", "barrier", "limit", "cache", "queue work", "service run", "service watch"
@@ -86,7 +73,3 @@ class Typing(ClusterTest):
     def test_the_http_port_in_place_of_the_client_port(self):
         node = self.cluster(1)[1]
         self.expect(f"{{}} --url 127.0.0.1:{node.http_port}", dict.fromkeys(["doctor", "member list", "bench --clients 1"], "this port speaks HTTP"), 69)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

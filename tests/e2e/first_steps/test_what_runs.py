@@ -3,36 +3,18 @@
 import http.client
 import json
 import os
-import pathlib
 import re
 import ssl
-import subprocess
 import sys
-import tempfile
-import unittest
 
 import redis
 
-from beside_redis import RedisServer
-from harness import BINARY, PATIENCE_S, ClusterTest, free_ports_for_up
-
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+from harness import PATIENCE_S, ROOT, UpTest, run_program
 
 
-class WhatRuns(ClusterTest):
-    def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")))
-        self.port = free_ports_for_up()
-
-    def coterie(self, line, code=0):
-        done = subprocess.run([os.path.abspath(BINARY), *line.split()], cwd=self.folder, env={**os.environ, "COTERIE_URL": ""}, stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=2 * PATIENCE_S)
-        self.assertEqual(done.returncode, code, done.stderr)
-        return done.stdout + done.stderr
-
+class WhatRuns(UpTest):
     def up(self, flags=""):
-        self.addCleanup(self.coterie, "down")
-        return self.coterie(f"up --detach --nodes 1 --port {self.port} {flags}")
+        return super().up(f"--nodes 1 {flags}")
 
     def bench(self, url, flags=""):
         return self.coterie(f"bench --url {url} --clients 1 --requests 2 --timeout 30s {flags}")
@@ -78,9 +60,7 @@ class WhatRuns(ClusterTest):
         self.assertIn(f"The server is the {build} build", self.bench(node.url()))
         self.assertEqual(json.loads(self.bench(node.url(), "--json"))["server_build"], build)
         node.client().execute_command("ACL", "SETUSER", "writer", "on", ">word", "~*", "+set")
-        other = RedisServer()
-        self.addCleanup(other.close)
-        other.wait_ready()
+        other = self.start_redis()
         for url in node.url().replace("//", "//writer:word@"), f"127.0.0.1:{other.port}":
             self.assertNotIn("build", self.bench(url))
             self.assertNotIn("server_build", json.loads(self.bench(url, "--json")))
@@ -89,10 +69,6 @@ class WhatRuns(ClusterTest):
         build = self.cluster(1)[1].client().info("server")["coterie_build"]
         results = self.folder / "results.jsonl"
         environment = {**os.environ, "PYTHONPATH": f"{ROOT}/bench:{ROOT}/tests/e2e", "COTERIE_BENCH_RESULTS": str(results)}
-        done = subprocess.run([sys.executable, "-B", "-c", "import record; record.append('a', 'b')"], env=environment, capture_output=True, text=True)
+        done = run_program(sys.executable, "-B", "-c", "import record; record.append('a', 'b')", env=environment)
         self.assertIn(f"is the {build} build", done.stderr)
         self.assertEqual(json.loads(results.read_text())["build"], build)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -4,11 +4,10 @@ import itertools
 import random
 import re
 import signal
-import unittest
 
 import redis
 
-from harness import Background, wait_until
+from harness import Background, as_dict, wait_until
 from importing import FAR_MS, LIBRARY, Importer, ImportTest, contents, fill, run
 
 # Each # is a random number, each @ one of the keys, and ^ an id near the end of the stream.
@@ -18,10 +17,6 @@ CHANGES = ["RPUSH long" + " e#" * 30, "LPUSH long #", "LPOP long 9", "RPOP long"
            "SET k# #", "DEL k#", "XTRIM events MAXLEN 1#", "XDEL events ^", "XREADGROUP GROUP g ann COUNT 9 STREAMS events >", "XACK events g ^ ^ ^",
            "XAUTOCLAIM events g c# 0 ^ COUNT 2", "XGROUP DELCONSUMER events g c#", "XGROUP CREATECONSUMER events g c#", "XGROUP SETID events g ^"]
 KEYS = ["long", "wide", "many", "board", "text", "events", "small"]
-
-
-def pairs(words):
-    return dict(zip(words[::2], words[1::2]))
 
 
 class FollowerTest(ImportTest):
@@ -34,7 +29,7 @@ class FollowerTest(ImportTest):
         wait_until(lambda: text in (self.folder / "redis.log").read_text(), f"Redis to log {text}")
 
     def listed(self, node):
-        return pairs(wait_until(lambda: node.client().execute_command("COTERIE", "FOLLOWERS"), "a follower")[0])
+        return as_dict(wait_until(lambda: node.client().execute_command("COTERIE", "FOLLOWERS"), "a follower")[0])
 
     def catch_up(self, node):
         self.listed(node)
@@ -46,11 +41,11 @@ class FollowerTest(ImportTest):
         if self.has_field_deadlines and run(client, "TYPE wide") == [b"hash"]:
             found += run(client, ("HPEXPIRETIME", "wide", "FIELDS", 600, *(f"f{i}" for i in range(600))))
         if run(client, "TYPE events") == [b"stream"]:
-            stream = pairs(*run(client, "XINFO STREAM events FULL COUNT 0"))
+            stream = as_dict(*run(client, "XINFO STREAM events FULL COUNT 0"))
             found += [stream[name] for name in (b"last-generated-id", b"max-deleted-entry-id", b"entries-added")]
-            for group in map(pairs, stream[b"groups"]):
-                found += [group[b"entries-read"], group[b"pending"], [pairs(one)[b"name"] for one in group[b"consumers"]]]
-        return found + sorted(pairs(one)[b"library_code"] for one in run(client, "FUNCTION LIST WITHCODE")[0])
+            for group in map(as_dict, stream[b"groups"]):
+                found += [group[b"entries-read"], group[b"pending"], [as_dict(one)[b"name"] for one in group[b"consumers"]]]
+        return found + sorted(as_dict(one)[b"library_code"] for one in run(client, "FUNCTION LIST WITHCODE")[0])
 
     def expect_same(self, node, follower):
         self.catch_up(node)
@@ -234,7 +229,3 @@ class Redis7(AnyServer, FollowerTest):
         run(source.client(), "BF.ADD seen x", "PING")
         self.imported(Importer(self, source.url(), node).result())
         self.assertEqual(run(self.target(node), "BF.EXISTS seen x"), [1])
-
-
-if __name__ == "__main__":
-    unittest.main()

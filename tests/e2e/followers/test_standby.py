@@ -2,20 +2,16 @@
 
 import json
 import os
-import pathlib
 import re
 import shlex
 import subprocess
-import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports, long_test, wait_until
 from importing import contents, fill, raw
-from metrics_page import metrics
-from secured import use_tls
+from harness import BINARY, PATIENCE_S, ROOT, Background, ClusterTest, coterie, free_ports, long_test, metrics, run_program, use_tls, wait_until
 
-GUIDE = pathlib.Path(__file__).resolve().parents[3] / "docs/operate/standby.md"
+GUIDE = ROOT / "docs/operate/standby.md"
 FOLLOWS = "the standby is up to date, and follows"
 
 
@@ -33,14 +29,11 @@ class StandbyTest(ClusterTest):
         return [BINARY, "standby", verb, *source, "--url", standby[1].url(), *self.login, *flags]
 
     def standby(self, verb, *flags, code=0, backwards=False):
-        done = subprocess.run(self.words(verb, flags, backwards), capture_output=True, text=True, timeout=2 * PATIENCE_S)
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        done = run_program(*self.words(verb, flags, backwards), code=code)
         return done.stdout + done.stderr
 
     def launch(self, words):
-        process = self.enterContext(subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(*words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
     def follow(self, *flags, backwards=False):
         follower = self.launch(self.words("follow", flags or ("--interval", "20ms"), backwards))
@@ -109,7 +102,7 @@ class Following(StandbyTest):
         self.standby("create")
         self.assertIn("first copy has not ended", self.standby("status", code=1))
         self.assertEqual(west.info("persistence")["standby_lag_ms"], -1)
-        doctor = subprocess.run([BINARY, "doctor", "--url", self.west[1].url()], capture_output=True, text=True)
+        doctor = coterie("doctor", "--url", self.west[1].url())
         self.assertIn("has not finished its first copy", doctor.stdout)
         for command in ("SET k v", "EVENTUAL SET k v", "FT.CREATE i SCHEMA t TEXT", "XREADGROUP GROUP g c STREAMS s >", "ACL SETUSER extra",
                         "CONFIG SET maxmemory 1gb notify-keyspace-events K", "COTERIE SETQUOTA q 1000 PREFIX q:"):
@@ -165,7 +158,7 @@ class Following(StandbyTest):
         self.assertIn("--replace", self.standby("create", code=1))
         self.assertIn("must name a standby", self.standby("switch", code=1))
         twice = [BINARY, "standby", "create", "--from", self.east[1].url(), "--url", self.east[1].url()]
-        self.assertIn("the same cluster", subprocess.run(twice, capture_output=True, text=True).stderr)
+        self.assertIn("the same cluster", run_program(*twice).stderr)
         for words, code in (("", 64), ("folow", 64), ("follow", 64), ("follow --from redis://127.0.0.1:1/2", 64), ("status --max-lag soon", 64),
                             (f"status --url redis://127.0.0.1:{free_ports(1)[0]}", 75)):
             self.assertEqual(subprocess.run([BINARY, "standby", *words.split()], capture_output=True).returncode, code, words)
@@ -303,7 +296,3 @@ class UnderLoad(StandbyTest):
         self.assertEqual((west.dbsize(), west.getrange("sparse", -3, -1)), (east.dbsize(), "end"))
         for command in ("LRANGE list 0 99", "LRANGE list -100 -1", "LLEN list", "MGET cold:0:0 cold:39:99"):
             self.assertEqual(west.execute_command(*command.split()), east.execute_command(*command.split()), command)
-
-
-if __name__ == "__main__":
-    unittest.main()

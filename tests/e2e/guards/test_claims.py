@@ -1,11 +1,8 @@
 """A member that comes back empty and alone does not serve beside its cluster, and no claim takes the data of a cluster that was meant."""
 
-import subprocess
-import unittest
-
 import redis
 
-from harness import BINARY, ClusterTest, free_ports_for_up, wait_until
+from harness import BINARY, ClusterTest, coterie, free_ports_for_up, wait_until
 
 CLAIMED = "expects its node 1"
 
@@ -26,8 +23,7 @@ class Claims(ClusterTest):
         self.nodes.wait_same_state()
 
     def start_empty_and_alone(self):
-        for node in self.nodes.nodes:
-            node.kill()
+        self.nodes.kill_all()
         self.first.wipe()
         self.nodes.wait_ready([self.first.start()])
         self.first.client().set("written alone", "yes")
@@ -75,8 +71,7 @@ class Claims(ClusterTest):
         self.others = [self.nodes.join(), self.nodes.join()]
         self.first.client().set("lock", "held")
         self.nodes.wait_same_state()
-        for node in self.nodes.nodes:
-            node.kill()
+        self.nodes.kill_all()
         self.first.wipe()
         self.first.start()
         wait_until(lambda: "A new cluster needs --cluster" in self.first.status()["not_ready_reason"], "node 1 to wait")
@@ -88,9 +83,8 @@ class Claims(ClusterTest):
 
     def test_a_recovered_node_keeps_serving_when_the_old_members_return(self):
         self.grow()
-        for node in self.nodes.nodes:
-            node.kill()
-        subprocess.run([BINARY, "recover", "--data", self.first.data, "--accept-loss"], check=True, capture_output=True)
+        self.nodes.kill_all()
+        coterie("recover", "--data", self.first.data, "--accept-loss", code=0)
         self.nodes.wait_ready([self.first.start("--peer-listen", self.first.peer_address())])
         for node in self.others:
             node.start()
@@ -108,7 +102,3 @@ class Claims(ClusterTest):
         self.first.process = self.first.launch([BINARY, "serve", "--listen", f"127.0.0.1:{self.first.resp_port}", "--http", "off", "--data", self.first.data])
         wait_until(lambda: CLAIMED in self.first.status()["not_ready_reason"], "the claim")
         self.assertEqual(self.first.status()["cluster"], "")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,14 +1,11 @@
 """No subcommand changes a cluster that may not be the intended one, and no start drops a protection in silence."""
 
 import os
-import pathlib
 import subprocess
-import tempfile
-import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest, free_ports, free_ports_for_up, wait_until
+from harness import UpTest, free_ports, run_program, wait_until
 
 CHANGES = ["import --from dump.rdb --replace", "shard add", f"member add 2 127.0.0.1:{free_ports(1)[0]}",
            "member remove 1", "drain 1", "drain 1 --undo", "backup --to backup"]
@@ -16,18 +13,14 @@ CHANGES = ["import --from dump.rdb --replace", "shard add", f"member add 2 127.0
 OFFLINE = ["unshare", "--map-root-user", "--net"]
 
 
-class InAFolder(ClusterTest):
+class InAFolder(UpTest):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")))
-        self.port = free_ports_for_up()
+        super().setUp()
         (self.folder / "password").write_text("secret\n")
         self.addCleanup(self.coterie, "down", code=None)
 
-    def coterie(self, line, code=0, url="", started_by=(), within="."):
-        done = subprocess.run([*started_by, os.path.abspath(BINARY), *line.split()], cwd=self.folder / within, env={**os.environ, "COTERIE_URL": url},
-                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE_S * 2)
-        self.assertIn(code, (None, done.returncode), f"{line}\n{done.stdout}{done.stderr}")
-        return done.stderr
+    def coterie(self, line, code=0, **options):
+        return self.typed(line, code=code, **options).stderr
 
     def up(self, flags="", **options):
         self.coterie("down", code=None)
@@ -41,7 +34,7 @@ class Targets(InAFolder):
     def setUp(self):
         super().setUp()
         self.up()
-        subprocess.run(["redis-cli", "-p", str(self.port), "--rdb", self.folder / "dump.rdb"], check=True, capture_output=True)
+        run_program("redis-cli", "-p", self.port, "--rdb", self.folder / "dump.rdb", code=0)
         self.client().set("order", 1)
 
     def test_a_variable_that_names_another_cluster_stops_changes(self):
@@ -116,7 +109,3 @@ class KeptFlags(InAFolder):
         self.up("--shards 1")
         self.assertIn("keeping from the last start: --shards 1", self.up())
         self.assertTrue(self.enterContext(redis.Redis("127.0.0.1", self.port + 50)).ping())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,15 +1,13 @@
 """A name's first addresses belong to machines that are off. Both clients reach the last one."""
 
-import pathlib
 import socket
 import subprocess
 import sys
-import unittest
 
-from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, ROOT, ClusterTest, run_program, wait_until
 
 APART = ["unshare", "--map-root-user", "--mount"]
-PACKAGE = pathlib.Path(__file__).resolve().parents[3] / "python"
+PACKAGE = ROOT / "python"
 # The resolver puts 127.0.0.1 first, so the node has another address.
 SILENT, REFUSING, SERVING = ["127.0.0.1", "127.0.0.2", "127.0.0.4"], "127.0.0.3", "127.0.0.9"
 
@@ -33,10 +31,5 @@ class SilentAddresses(ClusterTest):
             f"coterie.registry_checks.tcp_check('{url}').run({PATIENCE_S})")]
         for words in programs:
             with self.subTest(words[1:]):
-                done = subprocess.run([*APART, "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts, "env", "RESOLV_MULTI=on",
-                                       f"PYTHONPATH={PACKAGE}", *words], capture_output=True, text=True, timeout=PATIENCE_S * 2)
-                self.assertEqual(done.returncode, 0, done.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()
+                run_program(*APART, "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts, "env", "RESOLV_MULTI=on", f"PYTHONPATH={PACKAGE}", *words,
+                            code=0)

@@ -2,15 +2,13 @@
 
 import pathlib
 import shutil
-import unittest
 
-from beside_redis import request
-from harness import wait_until
+from harness import encode, wait_until
 from importing import APPEND_ONLY, FAR_MS, LIBRARY, Importer, ImportTest, contents, fill, run
 
 
 def commands(*lines):
-    return b"".join(request(line.encode().split()) for line in lines)
+    return b"".join(encode(*line.encode().split()) for line in lines)
 
 
 class AppendOnly(ImportTest):
@@ -117,7 +115,3 @@ class AppendOnly(ImportTest):
         self.assertTrue(self.imported(self.load(manifest))["resumed"])
         for db in (0, 15):
             self.assertEqual(run(self.client, f"SELECT {db}", "GET count", "LLEN list")[1:], [b"%d" % rounds, rounds])
-
-
-if __name__ == "__main__":
-    unittest.main()

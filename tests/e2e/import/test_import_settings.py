@@ -1,7 +1,6 @@
 """`coterie import` names the settings and users that differ, and copies some if it is asked to: docs/operate/migration.md."""
 
 import hashlib
-import unittest
 
 from importing import Importer, ImportTest, run
 
@@ -67,7 +66,3 @@ class SettingsAndUsers(ImportTest):
         report = self.imported(Importer(self, source.url, node, "--copy-settings", "--copy-users", "--accept-loss").result())
         self.assertIn("CONFIG GET fails at the source", report["settings"][0]["what"])
         self.assertIn("ACL LIST fails at the target", report["users"][0]["what"])
-
-
-if __name__ == "__main__":
-    unittest.main()

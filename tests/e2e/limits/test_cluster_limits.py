@@ -2,7 +2,6 @@
 
 import json
 import socket
-import unittest
 
 from harness import PATIENCE_S, ClusterTest, free_ports, long_test, wait_until
 from logins import public_key, publish
@@ -166,7 +165,3 @@ class Pipes(RefusalTest):
         for flag, limit in ("--reducers", 10_000), ("--workers", 1000), ("--max-line", 1 << 30):
             job = "mapreduce", "--input", "in", "--output", "out", "--mapper", "cat", "--reducer", "cat"
             self.assertIn(flag, self.program(*job, flag, limit + 1, code=64))
-
-
-if __name__ == "__main__":
-    unittest.main()

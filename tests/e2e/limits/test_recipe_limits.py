@@ -1,7 +1,5 @@
 """The limits of the recipes in docs/reference/limits.md. Their functions enforce them, so they hold in every language."""
 
-import unittest
-
 from refusals import KIB, MIB, RefusalTest
 
 DAY_MS = 86_400_000
@@ -85,7 +83,3 @@ class Recipes(RefusalTest):
 
     def test_the_servers_of_a_commit(self):
         self.at_most(64, lambda count: call("commit.begin", "commit", "id 1000 c" + "".join(f" s{i} b" for i in range(count)))(0), "1 to 64 servers")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,6 @@
 """The limits of requests, transactions, scripts and data types in docs/reference/limits.md."""
 
 import socket
-import unittest
 
 from harness import PATIENCE_S, long_test
 from refusals import KIB, MIB, RefusalTest
@@ -272,7 +271,3 @@ class Views(RefusalTest):
 
     def test_their_prefixes(self):
         self.fill(4, "VIEW OPEN" + "".join(f" PREFIX {i:0992}" for i in range(64)), "too many views")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,32 +2,14 @@
 
 import json
 import os
-import pathlib
-import subprocess
-import tempfile
 import time
-import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, free_ports_for_up, wait_until
+from harness import PATIENCE_S, UpTest, wait_until
 
 
-class LinkCommand(unittest.TestCase):
-    def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")))
-        self.port = free_ports_for_up()
-
-    def coterie(self, line, code=0):
-        done = subprocess.run([os.path.abspath(BINARY), *line.split()], cwd=self.folder, env={**os.environ, "COTERIE_URL": ""}, stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=2 * PATIENCE_S)
-        self.assertEqual(done.returncode, code, done.stderr)
-        return done.stdout + done.stderr
-
-    def up(self, flags):
-        self.addCleanup(self.coterie, "down")
-        self.coterie(f"up --detach --port {self.port} {flags}")
-
+class LinkCommand(UpTest):
     def client(self, node, **options):
         return redis.Redis("127.0.0.1", self.port + node - 1, socket_timeout=PATIENCE_S, decode_responses=True, **options)
 
@@ -79,7 +61,3 @@ class LinkCommand(unittest.TestCase):
         for line, advice in ("break 1", "expected cut"), ("cut 4", "from 1 to 3"), ("delay 3", "'3'"), ("narrow 1mb", "10mbit"), ("list 1", "no operands"):
             self.assertIn(advice, self.coterie(f"link {line}", 64))
         self.assertEqual(self.coterie("link list"), "no link has a fault\n")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,7 +2,6 @@
 
 import contextlib
 import random
-import unittest
 
 import redis
 from redis.crc import key_slot
@@ -307,7 +306,3 @@ class ManyGroups(ClusterTest):
             self.assertEqual(set(answered), {20})
             for key in self.keys:
                 self.assertEqual(len(self.client.execute_command(*request(key))), 20)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,10 +2,8 @@
 
 import unittest
 
-from harness import SANITIZER, ClusterTest, wait_until
-from heap_load import HeapLoad, resident_bytes
-
-MIB = 1 << 20
+from heap_load import HeapLoad
+from harness import MIB, SANITIZER, ClusterTest, resident_bytes, wait_until
 
 
 @unittest.skipIf(SANITIZER, "a sanitizer brings its own allocator")
@@ -30,9 +28,8 @@ class Defragmentation(ClusterTest):
         self.follows_the_data_down(shards=3)
 
     def test_a_node_survives_ever_longer_values_under_a_hard_limit(self):
-        cluster = self.cluster(1, ["--fsync", "never"], start=False)
-        cluster[1].started_by = ["prlimit", f"--data={300 * MIB}"]
-        client, load = cluster.start()[1].client(), HeapLoad()
+        cluster = self.cluster(1, ["--fsync", "never"], started_by=["prlimit", f"--data={300 * MIB}"])
+        client, load = cluster[1].client(), HeapLoad()
         for size in (260, 330, 400, 560, 700, 1150, 20_000):
             load.fill(client, size)
             self.assertGreater(client.info("memory")["mem_counted_for_evict"], 140 * MIB)
@@ -40,16 +37,11 @@ class Defragmentation(ClusterTest):
         self.assertEqual(client.dbsize(), load.keys())
 
     def test_a_node_survives_requests_that_each_fill_it(self):
-        cluster = self.cluster(1, ["--fsync", "never"], start=False)
-        cluster[1].started_by = ["prlimit", f"--data={300 * MIB}"]
-        pipeline, kept = cluster.start()[1].client().pipeline(transaction=False), 0
+        cluster = self.cluster(1, ["--fsync", "never"], started_by=["prlimit", f"--data={300 * MIB}"])
+        pipeline, kept = cluster[1].client().pipeline(transaction=False), 0
         for size in 2400, 3400, 5000, 7000:
             keys = 90 * MIB // size // 8 * 8
             pipeline.eval(f"local value = ('v'):rep({size}) for i = 1, {keys} do redis.call('set', '{size}:' .. i, value) end", 0)
             pipeline.eval(f"for i = 1, {keys} do if i % 8 > 0 then redis.call('del', '{size}:' .. i) end end", 0)
             kept += keys // 8
         self.assertEqual(pipeline.dbsize().execute()[-1], kept)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,11 +1,8 @@
 """What an operator sees of the estimate of memory: the usual alert, and the credit after an upgrade."""
 
-import unittest
-
 import redis
-from harness import ClusterTest, wait_until
+from harness import MIB, ClusterTest, wait_until
 
-MIB = 1 << 20
 VALUE = "v" * 16_384  # it really takes half as much again
 
 
@@ -46,7 +43,3 @@ class Estimate(ClusterTest):
 
     def test_each_group_has_the_credit(self):
         self.keeps_a_full_cache(shards=3)
-
-
-if __name__ == "__main__":
-    unittest.main()

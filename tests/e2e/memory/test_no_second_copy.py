@@ -1,10 +1,9 @@
 """A full node makes snapshots, is backed up and catches up under a hard limit that has no room for its data twice."""
 
 import random
-import subprocess
 import unittest
 
-from harness import BINARY, SANITIZER, Background, ClusterTest, wait_until
+from harness import SANITIZER, Background, ClusterTest, coterie, wait_until
 
 LIMIT_BYTES = 300 << 20
 KEYS, VALUE_BYTES = 19_000, 7_000
@@ -31,10 +30,8 @@ def overwriting(node):
 @unittest.skipIf(SANITIZER, "a sanitizer brings its own allocator")
 class NoSecondCopy(ClusterTest):
     def full_cluster(self, count, shards=0):
-        cluster = self.cluster(count, ["--fsync", "never"], start=False, shards=shards)
-        for node in cluster.nodes:
-            node.started_by = ["prlimit", f"--data={LIMIT_BYTES}"]
-        overwrite(cluster.start().leader().client(), range(KEYS))
+        cluster = self.cluster(count, ["--fsync", "never"], shards=shards, started_by=["prlimit", f"--data={LIMIT_BYTES}"])
+        overwrite(cluster.leader().client(), range(KEYS))
         return cluster
 
     def saves_and_backs_up(self, shards):
@@ -42,8 +39,8 @@ class NoSecondCopy(ClusterTest):
         place = cluster.directory / "backup"
         with overwriting(cluster[1]):
             self.assertTrue(cluster[1].client().save())
-            subprocess.run([BINARY, "backup", "--url", cluster[1].url(), "--to", place], check=True, timeout=200)
-        subprocess.run([BINARY, "backup", "verify", "--from", place], check=True, timeout=200)
+            coterie("backup", "--url", cluster[1].url(), "--to", place, timeout=200, code=0)
+        coterie("backup", "verify", "--from", place, timeout=200, code=0)
         self.assertEqual(cluster[1].client().dbsize(), KEYS)
 
     def test_snapshots_and_backups_complete_under_writes(self):
@@ -65,7 +62,3 @@ class NoSecondCopy(ClusterTest):
             wait_until(lambda: "is installed" in follower.log_text().partition("drops its keys")[2], "the snapshot to be loaded", patience_s=90)
         cluster.wait_same_state()
         self.assertEqual(follower.log_text().count("drops its keys"), 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

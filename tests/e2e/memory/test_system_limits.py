@@ -6,10 +6,8 @@ import socket
 import subprocess
 import unittest
 
-from harness import BINARY, SANITIZER, ClusterTest, long_test, wait_until
-from heap_load import resident_bytes
+from harness import MIB, SANITIZER, ClusterTest, coterie, long_test, resident_bytes, wait_until
 
-MIB = 1 << 20
 # A jemalloc without the call that HIDDEN names.
 HIDING_LIBRARY = """
 #define _GNU_SOURCE
@@ -126,9 +124,5 @@ class SystemLimits(ClusterTest):
     def test_a_missing_call_of_the_allocator_is_reported(self):
         call = "experimental.utilization.batch_query"
         self.start_without(call)
-        self.assertIn(call, subprocess.run([BINARY, "doctor", "--url", self.node.url()], capture_output=True, text=True).stdout)
+        self.assertIn(call, coterie("doctor", "--url", self.node.url()).stdout)
         wait_until(lambda: call in self.node.log_text(), "the warning")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,18 +2,17 @@
 
 import random
 import subprocess
-import unittest
 
 import redis
 
-from harness import BINARY, ClusterTest, long_test, wait_until
+from harness import BINARY, ClusterTest, long_test, run_program, wait_until
 
 SMALL = ["--memory-limit", "128mb", "--fsync", "never"]  # a ceiling of 51 MiB
 TIERING = ["--tiering", "yes"]
 
 
 def coterie(*words):
-    return subprocess.run([BINARY, *map(str, words)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    return run_program(BINARY, *words, capture_output=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
 def add(client, numbers, key_bytes=0, value_bytes=0):
@@ -94,7 +93,3 @@ class TieredLimits(ClusterTest):
         self.assertIn("--tiering yes", coterie("restore", "--from", cluster.directory / "backup", "--data", new[1].data).stdout)
         add(new.start()[1].client(), range(50), value_bytes=60_000)
         self.assertEqual(new[1].client().dbsize(), 1050)
-
-
-if __name__ == "__main__":
-    unittest.main()

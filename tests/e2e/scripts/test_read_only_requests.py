@@ -1,7 +1,5 @@
 """Transactions and scripts that only read write nothing: docs/develop/scripts.md."""
 
-import unittest
-
 import redis
 
 from harness import ClusterTest, wait_until
@@ -60,7 +58,3 @@ class ReadOnlyRequests(ClusterTest):
         self.assertIsNone(client.get("a"))
         self.assertRaisesRegex(redis.ResponseError, "CLUSTERDOWN", client.evalsha, digest, 1, "a")
         self.assertRaisesRegex(redis.ResponseError, "CLUSTERDOWN", client.pipeline().get("a").execute)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -1,7 +1,5 @@
 """An endless script with the default budgets: clients get BUSY, and any node can kill it (docs/develop/scripts.md)."""
 
-import unittest
-
 import redis
 
 from harness import SANITIZER, ClusterTest, wait_until
@@ -116,7 +114,3 @@ class ScriptKill(ClusterTest):
             self.kill(cluster[2], running)
             self.kill(cluster[3], send(cluster[1], ("EVALSHA_RO", reading, len(keys), *keys)))
             self.assertEqual(patient(cluster[3]).mget("{a}", "{b}"), ["1", "2"])
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -1,7 +1,5 @@
 """Programs that make ids of TIME, or scan only once, on real nodes."""
 
-import unittest
-
 from harness import ClusterTest, long_test, wait_until
 
 NOW = "local time = redis.call('time') return time[1] * 1e6 + time[2]"
@@ -40,7 +38,3 @@ class OneGroup(ClusterTest):
 @long_test
 class ThreeGroups(OneGroup):
     shards = 3
-
-
-if __name__ == "__main__":
-    unittest.main()

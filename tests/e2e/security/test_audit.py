@@ -4,12 +4,9 @@ import hashlib
 import json
 import os
 import signal
-import subprocess
-import unittest
 
-from certificates import Authority
-from harness import BINARY, ClusterTest, long_test, wait_until
-from logins import Wire, basic, get, public_key, publish, token
+from logins import public_key, publish, token
+from harness import Authority, ClusterTest, basic, coterie, get, long_test, wait_until
 
 SECRET = "hunter2"
 
@@ -21,10 +18,6 @@ def records(path):
 
 def matching(path, **fields):
     return [record for record in records(path) if all(record.get(name) == value for name, value in fields.items())]
-
-
-def coterie(*arguments):
-    return subprocess.run([BINARY, *arguments], capture_output=True, text=True, check=False)
 
 
 class Audit(ClusterTest):
@@ -42,11 +35,11 @@ class Audit(ClusterTest):
     def test_logins_and_denials(self):
         node = self.start("--http-auth", "yes")
         wait_until(lambda: get(node, "/status.json")[0] != 503, "the node to catch up")
-        admin, wire = Wire(self, node), Wire(self, node)
+        admin, wire = self.wire(node), self.wire(node)
         admin.ask("ACL", "SETUSER", "alice", "on", f">{SECRET}", "~a:*", "+get", "+eval")
         admin.ask("ACL", "SETUSER", "robot", "on")
         admin.ask("ACL", "SETUSER", "default", "off")
-        stranger = Wire(self, node)
+        stranger = self.wire(node)
         stranger.ask("GET", SECRET)
         for words in (["alice", SECRET + "x"], [SECRET, "alice"], ["robot", token("robot", lasts_s=-9)], ["alice", SECRET]):
             wire.ask("AUTH", *words)
@@ -56,7 +49,7 @@ class Audit(ClusterTest):
         get(node, "/status.json", basic("alice", SECRET))
         get(node, "/status.json", basic(SECRET, "alice"))
         admin.ask("COTERIE", "SETLIMITS", "alice", "FROM", "10.0.0.0/8")
-        Wire(self, node).ask("AUTH", "alice", SECRET)
+        self.wire(node).ask("AUTH", "alice", SECRET)
         wait_until(lambda: stranger.ask("AUTH", "robot", token("robot", lasts_s=0.3)) == "+OK", "a token to arrive before it expires")
 
         self.expect(node, event="logout", user="robot", reason="its token has expired")
@@ -80,7 +73,7 @@ class Audit(ClusterTest):
 
     def test_a_script_is_recorded_under_the_user_who_has_sent_it(self):
         node = self.start()
-        wire = Wire(self, node)
+        wire = self.wire(node)
         wire.ask("ACL", "SETUSER", "alice", "on", f">{SECRET}", "~*", "+@all")
         wire.ask("AUTH", "alice", SECRET)
         wire.ask("EVENTUAL", "EVAL", "return redis.call('flushall')", "0")
@@ -106,7 +99,7 @@ class Audit(ClusterTest):
 
     def test_changes(self):
         node = self.start()
-        wire = Wire(self, node)
+        wire = self.wire(node)
         digest = hashlib.sha256(SECRET.encode()).hexdigest()
         wire.send(["ACL", "SETUSER", "bob", "on", f">{SECRET}", f"#{digest}", "(~b:* +get)"], ["ACL", "SETUSER", "bob", SECRET], ["ACL", "LIST"],
                   ["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"], ["CONFIG", "SET", "requirepas", SECRET], ["CONFIG", "GET", "port"],
@@ -151,7 +144,7 @@ class Audit(ClusterTest):
         # The leader must still lead when it gets the commands that follow the loss of its majority.
         cluster = self.start("--request-timeout", "1500ms", "--election-timeout", "1s", count=3).cluster
         leader, (follower, other) = cluster.leader(), cluster.followers()
-        patient, gone = Wire(self, leader), Wire(self, leader)
+        patient, gone = self.wire(leader), self.wire(leader)
         self.assertEqual(patient.ask("SET", "k", "v"), "+OK")
         number = gone.ask("CLIENT", "ID")[1:]
         gone.send(["MULTI"], ["ACL", "SETUSER", "eve", "+@all"], ["CONFIG", "SET", "requirepas", SECRET], ["ACL", "SETUSER", f"app on >{SECRET}"])
@@ -175,7 +168,7 @@ class Audit(ClusterTest):
         node = self.cluster(3, start=False)[1]
         node.audit = node.cluster.directory / "audit.log"
         node.start("--audit-log", str(node.audit))
-        admin, gone = wait_until(lambda: Wire(self, node), "the node"), Wire(self, node)
+        admin, gone = wait_until(lambda: self.wire(node), "the node"), self.wire(node)
         number = gone.ask("CLIENT", "ID")[1:]
         gone.send(["FLUSHALL"])
         wait_until(lambda: "cmd=flushall" in admin.ask("CLIENT", "LIST"), "the command to arrive")
@@ -184,7 +177,7 @@ class Audit(ClusterTest):
 
     def test_a_flood_is_summarized_and_a_transaction_is_bounded(self):
         node = self.start()
-        wire = Wire(self, node)
+        wire = self.wire(node)
         wire.send(["MULTI"], *[["FLUSHDB"]] * 1_001, ["EXEC"])
         self.assertRegex([wire.read() for _ in range(1_003)][-2], "at most 1000 commands")
         wire.send(["ACL", "SETUSER", "bob", "on", "nopass", "+flushall"], ["AUTH", "bob", "x"], *[["GET", i] for i in range(1_000)], ["FLUSHALL"])
@@ -195,7 +188,7 @@ class Audit(ClusterTest):
 
     def test_a_script_cannot_push_out_a_change_of_users(self):
         node = self.start()
-        wire = Wire(self, node)
+        wire = self.wire(node)
         wire.send(["MULTI"], ["EVAL", "for i = 1, 500 do redis.call('flushdb') end", 0], ["ACL", "SETUSER", "eve", "on"], ["EXEC"])
         self.assertEqual([wire.read() for _ in range(4)][-1][-1], "+OK")
         self.assertEqual(node.terminate(), 0)
@@ -225,7 +218,7 @@ class Audit(ClusterTest):
         node = self.cluster(1, start=False)[1]
         node.start("--audit-log", "/dev/full").cluster.wait_ready()
         wait_until(lambda: "cannot write the audit log" in node.log_text(), "a line in the node's log")
-        wire = Wire(self, node)
+        wire = self.wire(node)
         wire.send(["SET", "k", "v"], ["FLUSHALL"], ["MULTI"], ["FLUSHALL"], ["EXEC"], ["ACL", "DELUSER", "ann"], ["DBSIZE"])
         replies = [wire.read() for _ in range(7)]
         self.assertEqual([i for i, reply in enumerate(replies) if "--audit-accept-loss" in reply], [1, 3])
@@ -252,7 +245,7 @@ class Audit(ClusterTest):
         (node.data / "audit-waiting" / "in-the-way").mkdir(parents=True)
         node.start("--audit-log", "/dev/full").cluster.wait_ready()
         wait_until(lambda: "cannot write the audit log" in node.log_text(), "a line in the node's log")
-        wire = Wire(self, node)
+        wire = self.wire(node)
         wire.send(["ACL", "SETUSER", "ann"])
         self.assertIn("--audit-accept-loss", wire.read())
 
@@ -263,7 +256,7 @@ class Audit(ClusterTest):
         os.mkfifo(pipe)
         self.addCleanup(os.close, os.open(pipe, os.O_RDWR))  # a reader that never reads
         node.start("--audit-log", str(pipe), "--audit-accept-loss").cluster.wait_ready()
-        client, wire = node.client(), Wire(self, node)
+        client, wire = node.client(), self.wire(node)
         wire.send(*[["CLIENT", "KILL", *["ADDR", "\\" * 1_000] * 5]] * 450)  # 9 MB of records, once it is escaped
         self.assertEqual({wire.read() for _ in range(450)}, {":0"})
         self.assertTrue(client.set("k", "v"))
@@ -275,7 +268,3 @@ class Audit(ClusterTest):
         self.assertIn("audit records were not written", node.log_text())
         recovered = coterie("recover", "--data", node.data, "--accept-loss", "--audit-log", "/dev/full")
         self.assertEqual((recovered.returncode, "1 audit record was not written" in recovered.stderr), (0, True), recovered.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,28 +2,21 @@
 
 import json
 import os
-import pathlib
 import signal
 import socket
 import ssl
 import stat
 import struct
 import subprocess
-import tempfile
 import unittest
 
-from beside_redis import RedisServer
-from certificates import Authority, openssl
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports, free_ports_for_up, long_test, wait_until
-from secured import use_tls
+from harness import CLOCK_SHIM, Authority, Background, ClusterTest, coterie, free_ports, free_ports_for_up, long_test, openssl, use_tls, wait_until
 
-CLOCK_SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
 CLUSTER = "1=Node1.example:1,2=10.0.0.2:1,3=[2001:db8::3]:1"
 
 
 class InAFolder(ClusterTest):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")))
         self.certs = self.folder / "certs"
 
     def coterie(self, *arguments, code=0, days_ago=0):
@@ -31,9 +24,7 @@ class InAFolder(ClusterTest):
         if days_ago:
             (self.folder / "clocks").write_bytes(struct.pack("qq", 0, -days_ago * 86_400 * 10**9))
             environment |= {"LD_PRELOAD": CLOCK_SHIM, "COTERIE_SHIM_CLOCKS_FILE": str(self.folder / "clocks")}
-        done = subprocess.run([os.path.abspath(BINARY), *map(str, arguments)], cwd=self.folder, env=environment, stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=PATIENCE_S)
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        done = coterie(*arguments, cwd=self.folder, env=environment, code=code)
         return done.stdout + done.stderr
 
     def written(self, *arguments):
@@ -223,16 +214,10 @@ class Connecting(InAFolder):
         for cause, identity, flags in (("authority", good, []), ("certificate", good, trust), ("expired", authority.issue("old", days=(-9, -1)), trust),
                                        ("other.example", authority.issue("other", names=["DNS:other.example"]), trust)):
             port = free_ports(1)[0]
-            server = RedisServer("--tls-port", str(port), *identity.flags(), "--tls-ca-cert-file", str(authority.certificate))
-            self.addCleanup(server.close)
-            server.wait_ready()
+            self.start_redis("--tls-port", str(port), *identity.flags(), "--tls-ca-cert-file", str(authority.certificate))
             for refusal in self.refusals(f"rediss://127.0.0.1:{port}", *flags):
                 self.assertIn(cause, refusal)
         for refusal in self.refusals(f"redis://127.0.0.1:{port}"):
             self.assertIn("write rediss://", refusal)
         for refusal in self.refusals(f"rediss://127.0.0.1:{self.cluster(1)[1].resp_port}", *trust):
             self.assertIn("write redis://", refusal)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -8,9 +8,8 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import unittest
 
-from harness import BINARY, Background, ClusterTest, files_below, wait_until
+from harness import ROOT, Background, ClusterTest, coterie, files_below, wait_until
 
 MARKER = "marker-that-must-not-reach-the-disk"
 
@@ -181,7 +180,7 @@ class EncryptionTest(ClusterTest):
         node.data = copy
 
         def recover(*flags):
-            return subprocess.run([BINARY, "recover", "--data", copy, "--accept-loss", *flags], capture_output=True, text=True)
+            return coterie("recover", "--data", copy, "--accept-loss", *flags)
 
         before = files_below(copy)
         self.assertIn("no key was given", recover().stderr)
@@ -201,18 +200,17 @@ class EncryptionTest(ClusterTest):
         self.assertEqual(node.terminate(), 0)
         for command in ["serve", "--check-config"], ["recover"]:
             for flags, code in ([], 65), (["--encryption-key-file", wrong], 65), (["--encryption-key-file", right], 0):
-                done = subprocess.run([BINARY, *command, "--data", node.data, *flags], capture_output=True, text=True)
-                self.assertEqual(done.returncode, code, done.args)
+                coterie(*command, "--data", node.data, *flags, code=code)
 
     def test_the_manuals_first_command_keeps_a_key(self):
-        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/secure/encryption.md").read_text()
+        manual = (ROOT / "docs/secure/encryption.md").read_text()
         command = re.search(r"^    (.*>node\.key\))$", manual, re.MULTILINE)[1]
         folder = self.enterContext(tempfile.TemporaryDirectory())
         first, second = (subprocess.check_output(["sh", "-c", f"{command}; cat node.key"], cwd=folder) for _ in range(2))
         self.assertEqual((len(first), second), (65, first))
 
     def test_the_manuals_recipe_for_a_rotation_keeps_a_key_of_any_form(self):
-        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/secure/encryption.md").read_text()
+        manual = (ROOT / "docs/secure/encryption.md").read_text()
         recipe = re.search(r"^ +\($.*?^ +\)$", manual, re.MULTILINE | re.DOTALL).group()
         path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "node.key"
         raw, mark = b"\0\n" + os.urandom(30), b"\xef\xbb\xbf"
@@ -232,11 +230,6 @@ class EncryptionTest(ClusterTest):
                 (["--encryption-key-command", "echo secret >&2; exit 9"], 75, "exit status 9"),
                 (["--encryption-key-file", "a", "--encryption-key-command", "b"], 64, "exclude each other"),
                 (["--encryption-previous-key-file", "a"], 64, "needs a current key")]:
-            result = subprocess.run([BINARY, "serve", "--check-config", *flags], capture_output=True, text=True)
-            self.assertEqual(result.returncode, code, result.stderr)
+            result = coterie("serve", "--check-config", *flags, code=code)
             self.assertIn(message, result.stderr)
             self.assertNotIn("secret", result.stdout + result.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,15 +3,13 @@
 import json
 import os
 import socket
-import unittest
 import urllib.parse
 
 from redis.crc import key_slot
 
-from certificates import Authority
-from harness import PATIENCE_S, ClusterTest, wait_until
 from key_browsing import LOCAL, MARKUP, WITH_LOGIN, answer, ask, listing, pages, request, rows, set_all, steps, wait_for_users, write_every_type
-from logins import basic, get, public_key, publish, token
+from logins import public_key, publish, token
+from harness import PATIENCE_S, Authority, ClusterTest, basic, get, wait_until
 
 SECRET = "hunter2"
 ALL_REQUESTS = [("session", {}), ("scan", {}), ("value", {"key": "a:1"})]
@@ -60,8 +58,8 @@ class Access(BrowserTest):
         self.assertEqual(self.statuses() + self.statuses(login=root), [401] * 3 + [200] * 3)
 
     def test_local_asks_for_the_password_that_the_client_port_asks_for(self):
-        cluster = self.cluster(1, [*LOCAL, "--requirepass", "password"], start=False)
-        self.node = wait_for_users(cluster.start()[1], login=basic("default", "password"))
+        cluster = self.cluster(1, [*LOCAL, "--requirepass", "password"])
+        self.node = wait_for_users(cluster[1], login=basic("default", "password"))
         self.node.client(password="password").set("a:1", SECRET)
         self.assertEqual(self.statuses() + self.statuses(login=basic("default", "wrong")), [401] * 6)
         self.assertEqual(self.statuses(login=basic("default", "password")), [200] * 3)
@@ -339,7 +337,3 @@ class Sharded(ClusterTest):
         self.assertEqual((first["beginsAgain"], second["beginsAgain"], second["prefixes"], second["progress"]), (False, True, [], 0))
         self.assertEqual([step["beginsAgain"] for step in steps(node, count=100)].count(True), 0)
         self.assertEqual(listing(node, count=100)["k:"][0], 500)
-
-
-if __name__ == "__main__":
-    unittest.main()

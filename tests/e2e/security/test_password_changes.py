@@ -1,7 +1,6 @@
 """Subcommands that keep running follow a change of their password, and exit when no node accepts it."""
 
 import subprocess
-import unittest
 
 from harness import BINARY, PATIENCE_S, ClusterTest, free_ports, wait_until
 
@@ -14,12 +13,8 @@ class PasswordChanges(ClusterTest):
         self.file.write_text("first\n")
 
     def start(self, words, *command):
-        with open(self.node.cluster.directory / "output", "wb") as output:
-            process = subprocess.Popen([BINARY, *words.split(), "--url", self.node.url(), "--user", "robot", "--password-file", self.file, *command],
-                                       stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(BINARY, *words.split(), "--url", self.node.url(), "--user", "robot", "--password-file", self.file, *command,
+                          stdin=subprocess.DEVNULL, log=self.node.cluster.directory / "output")
 
     def output(self):
         return (self.node.cluster.directory / "output").read_text()
@@ -53,10 +48,8 @@ class PasswordChanges(ClusterTest):
         addresses = {step: f"127.0.0.1:{port}" for step, port in zip(("first", "second"), free_ports(2))}
 
         def register(step):
-            instance = subprocess.Popen([BINARY, "service", "run", "shop", "--address", addresses[step], "--check=none", "--url", self.node.url(), "--", "cat"],
-                                        stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-            self.addCleanup(instance.wait)
-            self.addCleanup(instance.kill)
+            instance = self.spawn(BINARY, "service", "run", "shop", "--address", addresses[step], "--check=none", "--url", self.node.url(), "--", "cat",
+                                  stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             self.addCleanup(instance.stdin.close)
 
         self.check(self.start("service watch shop"), register, lambda step: addresses[step] in self.output())
@@ -64,7 +57,3 @@ class PasswordChanges(ClusterTest):
     def test_a_pipe(self):
         self.check(self.start("pipe --from in:* --to-prefix out:"), lambda step: self.admin.set("in:" + step, 1),
                    lambda step: self.admin.keys(f"out:*{step}"), code=1)
-
-
-if __name__ == "__main__":
-    unittest.main()

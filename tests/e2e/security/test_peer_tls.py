@@ -5,19 +5,14 @@ COTERIE_RELEASED_BINARY may name an older program: the cluster that moves to TLS
 
 import contextlib
 import os
-import pathlib
-import shutil
 import signal
 import socket
 import ssl
 import struct
-import subprocess
 import tempfile
-import unittest
 
-from certificates import Authority
-from harness import BINARY, LONGER_THAN_SILENCE_S, PATIENCE_S, Background, ClusterTest, long_test, wait_until
-from test_long_work import loops_for, run_loops
+from harness import LONGER_THAN_SILENCE_S, PATIENCE_S, Authority, Background, ClusterTest, coterie, long_test, wait_until
+from replication.test_long_work import loops_for, run_loops
 
 WELCOME, UNKNOWN_NODE, TLS_REQUIRED, WRONG_CERTIFICATE = 0, 3, 5, 6
 
@@ -46,10 +41,9 @@ def verdict_on(connection):
 class PeerTlsTest(ClusterTest):
     @classmethod
     def setUpClass(cls):
-        cls.folder = pathlib.Path(tempfile.mkdtemp(prefix="coterie-e2e-"))
-        cls.addClassCleanup(shutil.rmtree, cls.folder)
-        cls.authority = Authority(cls.folder, "peers")
-        cls.other_authority = Authority(cls.folder, "others")
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory())
+        cls.authority = Authority(folder, "peers")
+        cls.other_authority = Authority(folder, "others")
         cls.members = {number: of_node(cls.authority, number) for number in (1, 2, 3)}
 
     def install(self, node, identity=None, authorities=None):
@@ -73,9 +67,6 @@ class PeerTlsTest(ClusterTest):
 
     def wait_encrypted(self, cluster):
         wait_until(lambda: all(links(node)["tls_peer_links_encrypted"] == "yes" for node in cluster.nodes), "all links to use TLS")
-
-    def wait_logged(self, node, text):
-        wait_until(lambda: text in node.log_text(), f"node {node.number} to log: {text}")
 
     def lone_member(self):
         """Node 1 of three. The test plays the others."""
@@ -139,19 +130,19 @@ class PeerTlsTest(ClusterTest):
         cluster[2].start(*self.install(cluster[2], of_node(self.other_authority, 2), [self.authority, self.other_authority]))
         cluster.wait_ready()
         wait_until(lambda: links(cluster[1])["tls_peer_link2"] == {"outgoing": "plaintext", "incoming": "plaintext"}, "both links to be in plaintext")
-        self.wait_logged(cluster[1], "without TLS: the server's certificate (CN=node2) is from an authority that is not trusted")
+        cluster[1].wait_logged("without TLS: the server's certificate (CN=node2) is from an authority that is not trusted")
         self.install(cluster[2])
         self.wait_encrypted(cluster)
 
     def test_a_certificate_must_name_the_member_that_connects(self):
         node = self.lone_member()
         self.assertEqual(self.introduce(node, self.members[2], 3), WRONG_CERTIFICATE)
-        self.wait_logged(node, "it says it is node 3, but the certificate (CN=node2) is for node 2, not for node 3")
+        node.wait_logged("it says it is node 3, but the certificate (CN=node2) is for node 2, not for node 3")
         numbered_with_host = self.authority.issue("node22", names=["URI:coterie://node/22", "IP:127.0.0.1"])
         self.assertEqual(self.introduce(node, numbered_with_host, 2), WRONG_CERTIFICATE)
         self.assertEqual(self.introduce(node, numbered_with_host, 22), UNKNOWN_NODE)
         self.assertEqual(self.introduce(node, self.authority.issue("elsewhere", names=["DNS:db9.example"]), 2), WRONG_CERTIFICATE)
-        self.wait_logged(node, "is valid for db9.example, but names neither coterie://node/2 nor 127.0.0.1")
+        node.wait_logged("is valid for db9.example, but names neither coterie://node/2 nor 127.0.0.1")
         self.assertEqual(links(node)["tls_peer_link2"]["incoming"], "down")
 
         self.assertEqual(self.introduce(node, self.members[2], 2, version=ssl.TLSVersion.TLSv1_2), WELCOME)
@@ -165,11 +156,11 @@ class PeerTlsTest(ClusterTest):
                                 (None, "sent no certificate")]:
             with self.assertRaises(OSError):
                 self.introduce(node, identity, 2)
-            self.wait_logged(node, cause)
+            node.wait_logged(cause)
         with socket.create_connection(("127.0.0.1", node.peer_port), timeout=PATIENCE_S) as plain:
             plain.sendall(preamble(2, 1))
             self.assertEqual(verdict_on(plain), TLS_REQUIRED)
-        self.wait_logged(node, "plaintext to a TLS port")
+        node.wait_logged("plaintext to a TLS port")
         self.assertEqual(links(node)["tls_peer_link2"]["incoming"], "down")
 
     def test_a_node_sends_nothing_to_the_wrong_member_and_never_falls_back(self):
@@ -180,7 +171,7 @@ class PeerTlsTest(ClusterTest):
             listener.settimeout(PATIENCE_S)
             with context.wrap_socket(listener.accept()[0], server_side=True) as connection, contextlib.suppress(ConnectionError, ssl.SSLEOFError):
                 self.assertEqual(connection.recv(32), b"")
-            self.wait_logged(node, "the certificate (CN=node3) is for node 3, not for node 2")
+            node.wait_logged("the certificate (CN=node3) is for node 3, not for node 2")
             for _ in range(2):
                 with listener.accept()[0] as connection:
                     self.assertEqual(connection.recv(1), b"\x16")
@@ -188,20 +179,20 @@ class PeerTlsTest(ClusterTest):
     def test_both_logs_say_why_a_stranger_or_a_node_without_tls_cannot_join(self):
         member = self.lone_member()
         plain = member.cluster[2].start()
-        self.wait_logged(plain, "refused by node 1: it accepts only TLS")
-        self.wait_logged(plain, "it speaks TLS, and this node has no --tls-peer-cert-file")
-        self.wait_logged(member, "has it no --tls-peer-cert-file?")
+        plain.wait_logged("refused by node 1: it accepts only TLS")
+        plain.wait_logged("it speaks TLS, and this node has no --tls-peer-cert-file")
+        member.wait_logged("has it no --tls-peer-cert-file?")
 
         larger = self.cluster(4, start=False)
         larger[1].peer_port = member.peer_port
         stranger = larger[4].start(*self.install(larger[4], of_node(self.authority, 4)))
-        self.wait_logged(stranger, "refused by node 1: this node is not named in its cluster")
-        self.wait_logged(member, "it says it is node 4, which is not in our cluster")
+        stranger.wait_logged("refused by node 1: this node is not named in its cluster")
+        member.wait_logged("it says it is node 4, which is not in our cluster")
 
     def test_the_settings_and_the_own_certificate_are_checked_at_start(self):
         def check(identity, *more, cluster="1=10.0.0.1:7579,2=10.0.0.2:7579"):
             files = [*identity.flags("--tls-peer"), "--tls-peer-ca-cert-file", self.authority.certificate] if identity else []
-            done = subprocess.run([BINARY, "serve", "--check-config", "--cluster", cluster, *files, *more], capture_output=True, text=True, check=False)
+            done = coterie("serve", "--check-config", "--cluster", cluster, *files, *more)
             return done.returncode, done.stderr
 
         own, by_host = self.members[1], self.authority.issue("db1", names=["IP:10.0.0.1"])
@@ -259,10 +250,10 @@ class PeerTlsTest(ClusterTest):
         self.wait_encrypted(cluster)
         self.install(cluster[1], self.members[2])
         cluster[1].send(signal.SIGHUP)
-        self.wait_logged(cluster[1], "keeps its old certificates, because the certificate (CN=node2) is for node 2, not for node 1")
+        cluster[1].wait_logged("keeps its old certificates, because the certificate (CN=node2) is for node 2, not for node 1")
         self.assertEqual(links(cluster[1])["tls_peer_links_encrypted"], "yes")
         self.install(cluster[1])
-        self.wait_logged(cluster[1], "is from an authority that is not trusted")
+        cluster[1].wait_logged("is from an authority that is not trusted")
         wait_until(lambda: links(cluster[1])["tls_peer_link2"] == {"outgoing": "down", "incoming": "down"}, "both links to close")
 
     @long_test
@@ -303,14 +294,10 @@ class PeerTlsTest(ClusterTest):
                 connection.close()
 
         with Background(crowd):
-            self.wait_logged(leader, "made room for a new one")
+            leader.wait_logged("made room for a new one")
             follower.start(*self.install(follower))
             self.wait_encrypted(cluster.wait_ready())
         cluster.wait_same_state()
         self.assertIn("is installed", follower.log_text())
         self.assertEqual(leader.status()["term"], term)
         self.assertNotIn("the leader's connection closed", cluster.followers()[0].log_text() + cluster.followers()[1].log_text())
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -1,10 +1,8 @@
 """No password stays in the process list, of any of the programs or of the nodes that they start."""
 
 import contextlib
-import os
 import pathlib
 import subprocess
-import unittest
 
 import redis
 
@@ -25,7 +23,7 @@ class ProcessList(ClusterTest):
         self.folder = self.nodes.directory
 
     def launch(self, *words):
-        process = subprocess.Popen([os.path.abspath(BINARY), *map(str, words)], cwd=self.folder, stdout=subprocess.DEVNULL, stdin=subprocess.DEVNULL)
+        process = subprocess.Popen([BINARY, *map(str, words)], cwd=self.folder, stdout=subprocess.DEVNULL, stdin=subprocess.DEVNULL)
         self.addCleanup(process.wait, PATIENCE_S)
         self.addCleanup(process.terminate)
         return process
@@ -56,7 +54,3 @@ class ProcessList(ClusterTest):
         backup = self.launch("backup", f"--url=redis://{address}?password={WORD}", "--to", "backups", "--continuous")
         wait_until(lambda: any((self.folder / "backups").rglob("manifest*")), "a backup")
         self.assert_hidden(backup)
-
-
-if __name__ == "__main__":
-    unittest.main()

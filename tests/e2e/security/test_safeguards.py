@@ -1,14 +1,13 @@
 """A node gets and serves data only with the safeguards of its cluster, and peers prove the password."""
 
 import os
-import pathlib
 import unittest
 
-from harness import ClusterTest, files_below, wait_until
-from peer_port import CHALLENGE, WELCOME, WRONG_SECRET, answer_to_stranger, wait_secret_demanded
+from harness import ROOT, ClusterTest, files_below, wait_until
+from harness.peer_port import CHALLENGE, WELCOME, WRONG_SECRET, answer_to_stranger, wait_secret_demanded
 
 EXIT_CONFIG = 78
-FORMAT = pathlib.Path(__file__).parents[3] / "docs/formats/safeguards.md"
+FORMAT = ROOT / "docs/formats/safeguards.md"
 MARKER = "a value that must stay protected"
 
 
@@ -134,7 +133,3 @@ class Safeguards(ClusterTest):
             self.assertEqual(node.client().incr("restarts"), node.number)
         cluster[3].kill()
         self.assertEqual(answer_to_stranger(cluster[1], says_it_is=3), [WELCOME])
-
-
-if __name__ == "__main__":
-    unittest.main()

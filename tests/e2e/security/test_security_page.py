@@ -2,30 +2,24 @@
 Checks that the clusters are secured, and that the recommended rules of docs/secure/users.md confine a user."""
 
 import json
-import os
-import pathlib
 import re
 import ssl
 import subprocess
-import tempfile
-import unittest
 import urllib.error
 import urllib.request
 
 import redis
 
-from harness import BINARY, PATIENCE_S, files_below, free_ports, free_ports_for_up, long_test, wait_until
+from harness import (BINARY, PATIENCE_S, ROOT, ClusterTest, environment_with_coterie, files_below, free_ports, free_ports_for_up, long_test,
+                     run_program, wait_until)
 
-DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
+DOCS = ROOT / "docs"
 SSH = 'ssh() { mkdir -p "$1"; (cd "$1"; "${@:2}"); }\n'
 
 
-class SecurityPage(unittest.TestCase):
+class SecurityPage(ClusterTest):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")))
-        (self.folder / "bin").mkdir()
-        (self.folder / "bin" / "coterie").symlink_to(os.path.abspath(BINARY))
-        self.environment = {**os.environ, "PATH": f"{self.folder}/bin:{os.environ['PATH']}"}
+        self.environment = environment_with_coterie(self.folder)
 
     def commands(self, heading, page="secure/security.md"):
         block = re.search(f"^## {heading}\n.*?^```sh\n(.*?)^```", (DOCS / page).read_text(), re.MULTILINE | re.DOTALL)[1]
@@ -34,10 +28,7 @@ class SecurityPage(unittest.TestCase):
         return commands
 
     def shell(self, command):
-        done = subprocess.run(["bash", "-eo", "pipefail", "-c", command], cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=PATIENCE_S)
-        self.assertEqual(done.returncode, 0, f"{command}\n{done.stdout}{done.stderr}")
-        return done.stdout
+        return run_program("bash", "-eo", "pipefail", "-c", command, cwd=self.folder, env=self.environment, code=0).stdout
 
     def assert_secured(self, host, port, http_port, authority, data):
         for page in "status.json", "metrics", "console.json":
@@ -94,10 +85,8 @@ class SecurityPage(unittest.TestCase):
         def start(serve, number):
             machine = self.folder / f"127.0.0.{number}"
             self.assertEqual(list(machine.rglob("*ca.key")), [])
-            node = subprocess.Popen(["bash", "-c", f"exec {serve} --http {machine.name}:{http}"], cwd=machine, env={**self.environment, "N": number},
-                                    stderr=subprocess.DEVNULL)
-            self.addCleanup(node.wait)
-            self.addCleanup(node.kill)
+            self.spawn("bash", "-c", f"exec {serve} --http {machine.name}:{http}", cwd=machine, env={**self.environment, "N": number},
+                       stderr=subprocess.DEVNULL)
 
         def check(number):
             host = f"127.0.0.{number}"
@@ -121,7 +110,3 @@ class SecurityPage(unittest.TestCase):
         self.shell(preparation)
         start(serve, "4")
         check("4")
-
-
-if __name__ == "__main__":
-    unittest.main()

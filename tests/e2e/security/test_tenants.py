@@ -1,6 +1,5 @@
 """Users that must be kept apart, with one group and with several: their feeds, their ONCE records, and the rules that they bring from Redis."""
 
-import unittest
 from socket import create_connection
 
 import redis
@@ -107,7 +106,3 @@ class Tenants(ClusterTest):
         wait_until(lambda: cluster[1].client().set("k", "v"), "the users to be known")
         socket.sendall(many_words)
         self.assertEqual(replies.readline(), b"+OK\r\n")
-
-
-if __name__ == "__main__":
-    unittest.main()

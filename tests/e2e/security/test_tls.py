@@ -1,20 +1,16 @@
 """TLS on the client and HTTP ports: docs/secure/tls.md."""
 
 import contextlib
-import pathlib
 import select
 import signal
 import socket
 import ssl
-import subprocess
 import tempfile
-import unittest
 import urllib.error
 import urllib.request
 
 import redis
-from certificates import Authority, Identity, openssl
-from harness import BINARY, PATIENCE_S, ClusterTest, long_test, wait_until
+from harness import PATIENCE_S, Authority, ClusterTest, Identity, coterie, long_test, openssl, wait_until
 
 
 def receive_all(connection):
@@ -31,10 +27,8 @@ def client_hello():
 class TlsTest(ClusterTest):
     @classmethod
     def setUpClass(cls):
-        folder = tempfile.TemporaryDirectory(prefix="coterie-tls-")
-        cls.addClassCleanup(folder.cleanup)
-        cls.folder = pathlib.Path(folder.name)
-        cls.authority, cls.stranger = Authority(cls.folder), Authority(cls.folder, "stranger")
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory())
+        cls.authority, cls.stranger = Authority(folder), Authority(folder, "stranger")
         cls.server, cls.ann = cls.authority.issue("server"), cls.authority.issue("ann", names=())
         cls.expired, cls.early = cls.authority.issue("old", days=(-9, -1)), cls.authority.issue("early", days=(1, 9))
         cls.with_nul = cls.authority.issue_with_nul("ann#x")
@@ -62,11 +56,8 @@ class TlsTest(ClusterTest):
         connection.sendall(b"PING\r\n")
         self.assertEqual(connection.recv(100), b"+PONG\r\n")
 
-    def logged(self, node, text):
-        wait_until(lambda: text in node.log_text(), f"'{text}' in the log")
-
     def check_config(self, *flags):
-        done = subprocess.run([BINARY, "serve", "--check-config", *map(str, flags)], capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
+        done = coterie("serve", "--check-config", *flags)
         return done.returncode, done.stderr
 
     @long_test
@@ -125,8 +116,8 @@ class TlsTest(ClusterTest):
         both = self.file("both.pem", b"".join(b"\xef\xbb\xbf" + part for part in parts))
         node = self.node(server=Identity(both, both))
         self.assertTrue(node.client().ping())
-        self.logged(node, "has its chain in the wrong order")
-        self.logged(node, f"the certificate (CN=server) in {both} expires on")
+        node.wait_logged("has its chain in the wrong order")
+        node.wait_logged(f"the certificate (CN=server) in {both} expires on")
 
     def test_large_values_and_pipelines_pass(self):
         node = self.node("--fsync", "never")
@@ -166,10 +157,10 @@ class TlsTest(ClusterTest):
             with self.subTest(cause):
                 with self.assertRaises(ssl.SSLError):
                     self.ping(self.secure(node.resp_port, context, host))
-                self.logged(node, cause)
+                node.wait_logged(cause)
         with self.assertRaisesRegex(redis.ResponseError, "this port requires TLS"):
             node.client(ssl=False).ping()
-        self.logged(node, "it sent plaintext to a TLS port")
+        node.wait_logged("it sent plaintext to a TLS port")
         self.ping(bystander)
         self.assertEqual(node.client().info("tls")["tls_handshakes_failed"], 10)
         self.assertEqual(node.client().config_get("tls-auth-clients"), {"tls-auth-clients": "yes"})
@@ -218,7 +209,7 @@ class TlsTest(ClusterTest):
         silent, halfway = self.plain(node.resp_port), self.plain(node.http_port)
         halfway.sendall(client_hello()[:50])
         self.assertEqual((receive_all(silent), receive_all(halfway)), (b"", b""))
-        self.logged(node, "it was not finished within 300 ms; nothing had arrived")
+        node.wait_logged("it was not finished within 300 ms; nothing had arrived")
 
     @long_test
     def test_unfinished_handshakes_do_not_lock_clients_out(self):
@@ -233,7 +224,7 @@ class TlsTest(ClusterTest):
         counts = client.info("tls")
         self.assertLessEqual(counts["tls_handshakes_unfinished"], 16 + 8)
         self.assertEqual(counts["tls_handshakes_failed"] + counts["tls_handshakes_unfinished"], 180)
-        self.logged(node, "made room for a new one")
+        node.wait_logged("made room for a new one")
         self.assertLessEqual(node.log_text().count("TLS handshake with"), 20)
 
     @long_test
@@ -314,12 +305,12 @@ class TlsTest(ClusterTest):
         self.assertEqual(served(bob)["subject"], ((("commonName", "renewed"),),))
         self.assertEqual(client.info("tls")["tls_cert_expires_at"], ssl.cert_time_to_seconds(served(self.ann)["notAfter"]))
         node.send(signal.SIGHUP)
-        self.logged(node, "has found nothing new in its files")
+        node.wait_logged("has found nothing new in its files")
         self.assertEqual(client.info("tls")["tls_reloads"], 1)
 
         publish("third", Identity(self.server.certificate, renewed.key), self.authority)
         node.send(signal.SIGHUP)
-        self.logged(node, "keeps its old certificates, because the key file")
+        node.wait_logged("keeps its old certificates, because the key file")
         self.assertEqual(client.info("tls")["tls_last_reload_status"], "err")
         self.assertEqual(served(self.ann)["subject"], ((("commonName", "renewed"),),))
         self.assertRaises(ssl.SSLError, served, bob)  # its authority has left the file
@@ -337,7 +328,3 @@ class TlsTest(ClusterTest):
         client = self.cluster(1)[1].client()
         self.assertEqual([name for name in client.info("everything") if name.startswith("tls")], [])
         self.assertEqual(client.config_get("tls-*"), {})
-
-
-if __name__ == "__main__":
-    unittest.main()

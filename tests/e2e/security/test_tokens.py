@@ -5,19 +5,16 @@ import functools
 import http.server
 import json
 import os
-import pathlib
 import re
 import signal
 import subprocess
 import threading
 import time
-import unittest
 
 import jwt
 
-from certificates import Authority
-from harness import BINARY, ClusterTest, long_test, wait_until
-from logins import Wire, base64url, basic, get, public_key, publish, token
+from logins import base64url, public_key, publish, token
+from harness import ROOT, Authority, ClusterTest, basic, coterie, get, long_test, wait_until
 
 RSA = "RSA-2048"
 
@@ -34,7 +31,7 @@ class TokenTest(ClusterTest):
         return cluster[1]
 
     def logged_in(self, node, *arguments, **options):
-        wire = Wire(self, node)
+        wire = self.wire(node)
         self.assertEqual(wire.ask("AUTH", "alice", token("alice", *arguments, **options)), "+OK")
         return wire
 
@@ -45,7 +42,7 @@ class Tokens(TokenTest):
             client = node.client(username="alice", password=token("alice", padding="x" * 9_000, aud=["other", "coterie"]))
             self.assertTrue(client.set("a:1", "v"))
             self.assertEqual(client.acl_whoami(), "alice")
-            wire = Wire(self, node)
+            wire = self.wire(node)
             self.assertIn("proto", wire.ask("HELLO", 3, "AUTH", "alice", token("alice")))
             self.assertRegex(wire.ask("GET", "b:1"), "^-NOPERM")
 
@@ -94,7 +91,7 @@ class Tokens(TokenTest):
             (token("admin"), "another user"),
             (token("alice", padding="x" * 13_000), "longer than"),
         ]
-        wire = Wire(self, node)
+        wire = self.wire(node)
         for text, cause in cases:
             with self.subTest(cause):
                 reply = wire.ask("AUTH", "alice", text)
@@ -103,7 +100,7 @@ class Tokens(TokenTest):
                     self.assertEqual(wire.ask("AUTH", "nobody", text), reply)
         self.assertEqual({wire.ask("AUTH", user, token(user)) for user in ("nobody", "off", "admin", "locked")},
                          {"-WRONGPASS the token is valid, but its user does not exist, is off, or is not in --jwt-users"})
-        self.assertEqual(Wire(self, node).ask("AUTH", "noble", token("noble")), "+OK")
+        self.assertEqual(self.wire(node).ask("AUTH", "noble", token("noble")), "+OK")
         self.assertIn("cannot log in the default user", wire.ask("AUTH", "default", token("default")))
         self.assertRegex(wire.ask("AUTH", token("alice"), "alice"), "^-WRONGPASS")
         wire.send(["MULTI"], ["AUTH", "alice", token("alice")], ["EXEC"])
@@ -117,7 +114,7 @@ class Tokens(TokenTest):
         self.admin.execute_command("ACL SETUSER alice >password")
         for lasts_s in (0.8, 3, 12):  # on a busy machine, the tokens may expire before all is prepared
             ends, replies = time.time() + lasts_s, []
-            idle, blocked, subscribed, renewed, not_renewed, with_password, reset = wires = [Wire(self, node) for _ in range(7)]
+            idle, blocked, subscribed, renewed, not_renewed, with_password, reset = wires = [self.wire(node) for _ in range(7)]
             with contextlib.suppress(ConnectionError):
                 replies += [wire.ask("AUTH", "alice", token("alice", exp=ends)) for wire in wires]
                 blocked.send(["BLPOP", "a:list", 0])
@@ -140,12 +137,12 @@ class Tokens(TokenTest):
         old = self.logged_in(node)
         both = json.dumps({"keys": [public_key("P-256"), public_key("P-256 new")]}, indent=1)
         self.keys.write_bytes(b"\xef\xbb\xbf" + both.replace("\n", "\r\n").encode())
-        new = Wire(self, node)
+        new = self.wire(node)
         wait_until(lambda: new.ask("AUTH", "alice", token("alice", "P-256 new")) == "+OK", "the new key")
         self.keys.write_text(both[:50])
         node.send(signal.SIGHUP)
         wait_until(lambda: "no token logs in until" in node.log_text(), "a warning")
-        self.assertRegex(Wire(self, node).ask("AUTH", "alice", token("alice")), "^-WRONGPASS .*--jwt-keys-file")
+        self.assertRegex(self.wire(node).ask("AUTH", "alice", token("alice")), "^-WRONGPASS .*--jwt-keys-file")
         self.assertEqual(old.ask("PING"), "+PONG")
         publish(self.keys, public_key("P-256 new"), public_key("P-256 other", kid="P-256"))
         node.send(signal.SIGHUP)
@@ -161,7 +158,7 @@ class Tokens(TokenTest):
         server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=provider)))
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
-        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/secure/tokens.md").read_text()
+        manual = (ROOT / "docs/secure/tokens.md").read_text()
         script = re.search("^```sh\n(.*?)^```", manual, re.MULTILINE | re.DOTALL)[1]
 
         def fetch():
@@ -176,7 +173,7 @@ class Tokens(TokenTest):
         self.assertEqual(self.keys.read_text(), before)
         publish(provider / "keys", public_key("P-256"), public_key("P-256 new"))
         self.assertEqual(fetch(), 0)
-        new = Wire(self, node)
+        new = self.wire(node)
         wait_until(lambda: new.ask("AUTH", "alice", token("alice", "P-256 new")) == "+OK", "the new key")
         self.assertEqual(kept.ask("PING"), "+PONG")
         file = self.keys.stat().st_ino
@@ -187,7 +184,7 @@ class Tokens(TokenTest):
     def test_a_flood_of_bad_signatures_holds_up_nobody(self):
         node = self.start(public_key("P-384"), flags=["--failed-login-rate-per-address", "0"])
         forged = token("alice", "P-384 other", "ES384", header={"kid": "P-384"})
-        *flooders, alice = wires = [Wire(self, node) for _ in range(4)]
+        *flooders, alice = wires = [self.wire(node) for _ in range(4)]
         self.assertEqual([wire.ask("PING") for wire in wires], ["+PONG"] * 4)
         node.pause()  # so that the whole flood has arrived before the valid token
         for wire in flooders:
@@ -215,8 +212,7 @@ class Tokens(TokenTest):
                 ([good[0], folder / "key.pem", *good[2:]], 64, "a PEM file"),
                 ([good[0], folder, *good[2:]], 66, "cannot be read"),
                 ([good[0], folder / "missing", *good[2:]], 66, "No such file")]:
-            done = subprocess.run([BINARY, "serve", "--check-config", *flags], capture_output=True, text=True, check=False)
-            self.assertEqual(done.returncode, code, done.stderr)
+            done = coterie("serve", "--check-config", *flags, code=code)
             self.assertIn(cause, done.stderr)
 
 
@@ -289,7 +285,3 @@ class Http(TokenTest):
         contexts = [authority.client_context(identity) for identity in (authority.issue("watcher"), authority.issue("nobody"), None)]
         wait_until(lambda: get(cluster[1], "/status.json", context=contexts[0])[0] != 503, "the node to catch up")
         self.assertEqual([get(cluster[1], "/status.json", context=context)[0] for context in contexts], [200, 401, 401])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,39 +1,29 @@
 """Users on three nodes: revocation everywhere, restarts, snapshots, the ACL file, and the way back after a lockout."""
 
 import socket
-import unittest
 
 import redis
 
-from harness import PATIENCE_S, ClusterTest, files_below, long_test, wait_until
+from harness import ClusterTest, Wire, files_below, long_test, wait_until
 
 ADMIN = {"username": "admin", "password": "the-admin-password"}
 
 
-class Line:
-    """One connection that is never opened again, and shows replies as they are sent."""
+class Line(Wire):
+    """Sends inline commands, and reads only the first line of a reply."""
 
     def __init__(self, test, node, *login):
-        self.socket = socket.create_connection(("127.0.0.1", node.resp_port), timeout=PATIENCE_S)
-        self.input = self.socket.makefile("rb")
-        test.addCleanup(self.socket.close)
-        test.addCleanup(self.input.close)
+        super().__init__(node.resp_port)
+        test.addCleanup(self.close)
         if login:
             test.assertEqual(self.ask("AUTH", *login), "+OK")
 
     def send(self, *words):
-        self.socket.sendall(" ".join(words).encode() + b"\r\n")
-
-    def reply(self):
-        """The first line of the next reply; empty if the connection was closed."""
-        try:
-            return self.input.readline().decode().strip()
-        except ConnectionError:
-            return ""
+        self.write(" ".join(words).encode() + b"\r\n")
 
     def ask(self, *words):
         self.send(*words)
-        return self.reply()
+        return self.line()
 
 
 def listens(node):
@@ -73,15 +63,15 @@ class Users(ClusterTest):
             line.send("SET a:1 after\r\nGET a:1")
         paused.resume()
         for line in lines:
-            self.assertEqual([line.reply()[:7], line.reply()[:7]], ["-NOPERM"] * 2)
-        self.assertTrue(waiter.reply().startswith("-NOPERM"))
+            self.assertEqual([line.line()[:7], line.line()[:7]], ["-NOPERM"] * 2)
+        self.assertTrue(waiter.line().startswith("-NOPERM"))
         self.assertNotIn(b"secret", subscriber.input.read())
         self.assertEqual((leader.client().get("a:1"), leader.client().llen("a:queue")), ("before", 1))
 
         acl(follower, "SETUSER ann ~*")
         self.assertEqual([line.ask("DEL", "none") for line in lines], [":0"] * 3)
         acl(follower, "DELUSER ann")
-        self.assertEqual([line.reply() for line in lines], [""] * 3)
+        self.assertEqual([line.line() for line in lines], [""] * 3)
         cluster.wait_same_state()
         for path, content in files_below(cluster.directory).items():
             self.assertNotIn(b"the-password-of-ann", content, path)
@@ -98,7 +88,7 @@ class Users(ClusterTest):
         acl(leader, "SETUSER ben off")
         late.send("SET k v")
         follower.resume()
-        self.assertRegex(late.reply(), "^-NOAUTH")
+        self.assertRegex(late.line(), "^-NOAUTH")
         self.assertEqual(earlier.ask("SET k v"), "+OK")
 
     @long_test
@@ -129,7 +119,7 @@ class Users(ClusterTest):
         behind.resume()
         wait_until(lambda: "is installed" in behind.log_text(), "a snapshot from the leader")
 
-        self.assertEqual(ben.reply(), "")
+        self.assertEqual(ben.line(), "")
         self.assertEqual(subscriber.input.read(), b"$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")
         self.assertRegex(ann.ask("GET b:1"), "^-NOPERM")
         self.assertEqual(ann.ask("SET a:1 after"), "+OK")
@@ -158,7 +148,7 @@ class Users(ClusterTest):
         self.assertEqual(line.ask("PING"), "+PONG")
         self.assertEqual(killer.ask("ACL SETUSER ann"), "+OK")
         self.assertRegex(killer.ask("CLIENT KILL USER default"), "^:[1-9]")
-        self.assertEqual(line.reply(), "")
+        self.assertEqual(line.line(), "")
 
     def test_a_node_that_starts_does_not_let_the_default_user_in(self):
         cluster = self.cluster()
@@ -181,7 +171,7 @@ class Users(ClusterTest):
             for line, request in zip(lines, requests):
                 line.send(request)
             for line, request in zip(lines, requests):
-                self.assertRegex(line.reply(), "^-(NOAUTH|LOADING)", (disk, request))
+                self.assertRegex(line.line(), "^-(NOAUTH|LOADING)", (disk, request))
             cluster.wait_ready([node])
             self.assertEqual(node.client().get("k"), "v")
         cluster.wait_same_state()
@@ -293,7 +283,3 @@ class Users(ClusterTest):
             acl(cluster[2], command)
             configure("ben", "cat", "dan")
             self.assertEqual(restart(cluster[2]), ["admin", "ben", "cat", "dan", "default"])
-
-
-if __name__ == "__main__":
-    unittest.main()

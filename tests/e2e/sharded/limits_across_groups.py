@@ -9,8 +9,8 @@ WRAPPED = {"SET", "MSET", "SETRANGE", "SADD", "SRANDMEMBER", "GET", "DEL"}
 def on_shards(tests, *names, in_pipelines=False):
     """A test case with those of `tests`. With `in_pipelines`, single commands are sent amid writes to other groups."""
 
-    def cluster(self, count=3, flags=(), start=True, shards=0):
-        made = tests.cluster(self, count, flags, start=False, shards=3)
+    def cluster(self, count=3, flags=(), start=True, shards=0, **options):
+        made = tests.cluster(self, count, flags, start=False, shards=3, **options)
         for node in made.nodes if in_pipelines else []:
             node.client = lambda plain=node.client, **options: Pipelining(connection_pool=plain(**options).connection_pool)
         return made.start() if start else made

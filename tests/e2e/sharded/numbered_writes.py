@@ -6,7 +6,7 @@ import threading
 import unittest
 
 import redis
-from harness import Node, wait_until
+from harness import Node, wait_for_growth, wait_until
 
 LISTS = "{a}numbers", "{b}numbers"  # their slots are far apart, and so in different groups
 
@@ -30,8 +30,7 @@ class NumberedWrites:
                 self._set[f"key:{number}"] = str(number)
 
     def let_pass(self) -> None:
-        enough = len(self._set) + 20
-        wait_until(lambda: len(self._set) >= enough, "writes to be acknowledged")
+        wait_for_growth(self._set, 20, "writes to be acknowledged")
 
     def check(self, test: unittest.TestCase, node: Node) -> None:
         """The node has each acknowledged write, once and in order, and no half of a transaction."""

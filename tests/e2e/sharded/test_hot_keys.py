@@ -2,11 +2,9 @@
 
 import json
 import os
-import unittest
 
 import redis
 
-from beside_redis import RedisServer
 from harness import Background, ClusterTest, long_test, wait_until
 
 BAD_STARTS = ["", "a b", "METRICS 1", "METRICS 0 CPU", "METRICS 3 CPU NET x", "METRICS 2 CPU CPU", "METRICS 2 NET NET", "METRICS 1 x"] + [
@@ -48,9 +46,7 @@ class HotKeys(ClusterTest):
         said, traffic = conversation(operator, user)
         self.assertEqual(sorted(traffic), ["a", "cc", "script"])
         if program := os.environ.get("COTERIE_REDIS_8"):
-            server = RedisServer(program=program)
-            self.addCleanup(server.close)
-            server.wait_ready()
+            server = self.start_redis(program=program)
             client = redis.Redis(port=server.port, decode_responses=True)
             self.assertEqual((said, traffic), conversation(client, client))
         self.assertEqual(nodes.shard("add", 3, "--copies", 1).returncode, 0)
@@ -80,7 +76,3 @@ class HotKeys(ClusterTest):
             self.assertEqual(nodes.shard("rebalance").returncode, 0)
             self.assertEqual(json.loads(nodes.shard("rebalance", "--json").stdout)["moves"], [])
             wait_until(lambda: sorted(busy()) == [[3300], [7365]], "one busy slot in each group")
-
-
-if __name__ == "__main__":
-    unittest.main()

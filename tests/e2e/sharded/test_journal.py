@@ -1,9 +1,6 @@
 """The groups of a node share their syncs through a journal (docs/formats/journal.md)."""
 
-import subprocess
-import unittest
-
-from harness import BINARY, PATIENCE_S, ClusterTest, Node, files_below, wait_until
+from harness import ClusterTest, Node, coterie, files_below, wait_until
 
 
 class Journal(ClusterTest):
@@ -33,7 +30,7 @@ class Journal(ClusterTest):
             node.kill()
             for flags in ([], ["--group", "all", "--accept-loss"]) if recovers else ():
                 self.assertTrue((node.data / "shared.journal").exists())
-                subprocess.run([BINARY, "recover", "--data", node.data, *flags], capture_output=True, timeout=PATIENCE_S, check=True)
+                coterie("recover", "--data", node.data, *flags, code=0)
             cluster.start()
             self.assertEqual(node.client().mget(keys), list(keys.values()))
             self.fill_journal(node)
@@ -53,7 +50,3 @@ class Journal(ClusterTest):
         self.fill_journal(node)
         wait_until(lambda: node.client().info("persistence")["encryption_up_to_date"], "all files to be encrypted")
         self.assertEqual([path for path, content in files_below(node.data).items() if b"<value " in content], [])
-
-
-if __name__ == "__main__":
-    unittest.main()

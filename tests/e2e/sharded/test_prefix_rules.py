@@ -5,11 +5,10 @@ import os
 import pty
 import shlex
 import subprocess
-import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, coterie, free_ports, wait_until
 
 ADD_JOB = "local id = redis.call('incr', KEYS[1]) redis.call('set', 'q:job:' .. id, id) redis.call('rpush', KEYS[2], id) return id"
 OLD = {f"q:old:{i}": str(i) for i in range(200)}
@@ -114,7 +113,7 @@ class PrefixRules(ClusterTest):
         [finding] = self.diagnosed()
         self.assertEqual(finding["severity"], "warning")
         words = shlex.split(finding["advice"].split("`")[1])
-        subprocess.run([BINARY, "shard", "--url", self.nodes[1].url(), *words[2:]], check=True, capture_output=True, timeout=PATIENCE_S * 2)
+        coterie("shard", "--url", self.nodes[1].url(), *words[2:], code=0)
         self.assertEqual(self.rules()["-it's $HOME:"], "active")
 
         self.use_queue("sms:")
@@ -129,7 +128,3 @@ class PrefixRules(ClusterTest):
         password.write_text("any")
         self.assertEqual(self.diagnosed("--user", "doctor", "--password-file", password), [])
         self.assertEqual(admin.acl_log(), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,21 +2,13 @@
 
 import json
 import re
-import subprocess
-import unittest
 
-from harness import BINARY, PATIENCE_S, ClusterTest, long_test, wait_until
+from harness import ClusterTest, long_test, wait_until
 
 KEYS = {f"key:{i}": str(i) for i in range(50)}
 
 
 class Recovery(ClusterTest):
-    def coterie(self, *words, code=0):
-        done = subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S * 2, check=False)
-        if code is not None:
-            self.assertEqual(done.returncode, code, done.stdout + done.stderr)
-        return done.stdout + done.stderr
-
     def recover(self, node, *flags, code=0):
         return self.coterie("recover", "--data", node.data, *flags, code=code)
 
@@ -68,8 +60,7 @@ class Recovery(ClusterTest):
         cluster = self.cluster(3, ["--fsync", "never"], shards=2)
         cluster[1].client().mset(KEYS)
         self.assertEqual(cluster[1].client().execute_command("WAITAOF 1 2 0"), [1, 2])
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill_all()
         self.assertEqual(re.findall(r"(?m)^group (\d): node 1", self.recover(cluster[1])), ["1", "2", "3"])
         self.assertIn("name the groups", self.recover(cluster[1], "--accept-loss", code=65))
         for wrong in ["--group", "2,9"], ["--group", "2,"], ["--group", "all", "--skip-entry", 5], ["--group", 2, "--give-up"]:
@@ -93,7 +84,3 @@ class Recovery(ClusterTest):
         self.assertIn("drop group 2 and all its keys", self.coterie("shard", "remove", 2, "--accept-loss", "--url", node.url()))
         self.assertEqual(node.client().mget("{a}", "{b}"), ["1", None])
         self.assertEqual(node.client().execute_command("ONCE clerk 1 INCR {b}"), 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,9 +2,8 @@
 
 import json
 import time
-import unittest
 
-import test_drill
+from operations import test_drill
 
 LOG_TIME_ERROR_NS = 50_000_000  # each group has its own log time
 
@@ -35,7 +34,3 @@ class ShardedDrill(test_drill.Drill):
         self.moment = (point_ns - LOG_TIME_ERROR_NS, point_ns + LOG_TIME_ERROR_NS)
         self.assertEqual(len(new.start().wait_settled()["groups"]), self.SHARDS)
         return new
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,10 +1,9 @@
 """Long work causes no election and no error in a sharded cluster either (docs/develop/across-groups.md)."""
 
 import contextlib
-import unittest
 
 from harness import LONGER_THAN_SILENCE_S, Background, ClusterTest
-from test_long_work import asking, loops_for, patient, runs_for, slow_reads
+from replication.test_long_work import asking, loops_for, patient, runs_for, slow_reads
 
 SCRIPT = "local n = 0 for i = 1, 2000000 * ARGV[1] do n = n + 1 end redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])"
 
@@ -73,7 +72,3 @@ class ShardedScripts(ClusterTest):
             self.assertEqual(others, [None, 1, ["fresh"]])
             client.delete("fresh")
             self.assertEqual(client.pipeline().execute_command("CLUSTER", "COUNTKEYSINSLOT", slot).execute(), [0])
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

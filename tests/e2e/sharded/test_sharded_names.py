@@ -1,16 +1,12 @@
 """ONCE, FENCE, messages and new scripts without the control group, and how Coterie's client finds the groups."""
 
 import json
-import pathlib
-import sys
-import unittest
 
 import redis
 
 from harness import PATIENCE_S, ClusterTest, long_test, wait_until
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "python"))
-import coterie  # noqa: E402
+import coterie
 
 
 class Names(ClusterTest):
@@ -71,7 +67,3 @@ class Names(ClusterTest):
         client.write("SET", "{n3}count", "newer")
         self.nodes.wait_same_state()
         self.assertEqual(self.nodes[3].client().get("{n3}count"), "newer")
-
-
-if __name__ == "__main__":
-    unittest.main()

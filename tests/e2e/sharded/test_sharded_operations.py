@@ -2,30 +2,15 @@
 
 import json
 import random
-import subprocess
-import unittest
 
 import redis
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, long_test, wait_until
-from logins import get
-from metrics_page import metrics
+from harness import PATIENCE_S, Background, ClusterTest, fencing_token, get, long_test, metrics, run_program, wait_until
 
 ACCOUNTS = [f"account:{i}" for i in range(20)]
 LIBRARY = "#!lua name=shop\nredis.register_function('answer', function() return 42 end)"
 
 
-def new_token(client):
-    client.set_response_callback("SET", int)
-    return client.execute_command("SET", "lock", "holder", "TOKEN")
-
-
 class ShardedOperations(ClusterTest):
-    def coterie(self, *words, code=0):
-        done = subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S * 4, check=False)
-        if code is not None:
-            self.assertEqual(done.returncode, code, done.stdout + done.stderr)
-        return done.stdout if "--json" in words else done.stdout + done.stderr
-
     @long_test
     def test_a_backup_under_transfers_gives_a_whole_cluster(self):
         old = self.cluster(3, ["--fsync", "never"], shards=2)
@@ -38,7 +23,7 @@ class ShardedOperations(ClusterTest):
         for tag in ("billing", "north\\south"):
             client.execute_command("COTERIE", "SHARD", "PIN", tag, 3)
         client.execute_command("ONCE teller 1 INCR visits")
-        token = new_token(old[2].client())
+        token = fencing_token(old[2].client())
         client.execute_command("FENCE", "printer", token, "INCR", "pages")
         transfers = []
 
@@ -62,7 +47,7 @@ class ShardedOperations(ClusterTest):
         new.start()
         wait_until(lambda: new[1].status()["feature_level"] >= 9, "the feature level")
         for command in restored["shard_with"]:
-            words = subprocess.run(["sh", "-c", f"printf '%s\\n' {command}"], capture_output=True, text=True, check=True).stdout.splitlines()
+            words = run_program("sh", "-c", f"printf '%s\\n' {command}", code=0).stdout.splitlines()
             self.coterie(*words[1:], "--url", new[1].url())
         listed = new.wait_settled()
         self.assertEqual((len(listed["groups"]), [pin["group"] for pin in listed["pins"]]), (3, [3, 3]))
@@ -72,7 +57,7 @@ class ShardedOperations(ClusterTest):
         self.assertEqual(clerk.execute_command("FCALL answer 0"), 42)
         self.assertEqual(new[3].client(socket_timeout=PATIENCE_S).execute_command("ONCE teller 1 INCR visits"), 1)
         self.assertRaisesRegex(redis.ResponseError, "STALETOKEN", clerk.execute_command, "FENCE", "printer", token - 1, "INCR", "pages")
-        self.assertGreater(new_token(clerk), token)
+        self.assertGreater(fencing_token(clerk), token)
 
     def test_a_group_without_its_node_shows_everywhere(self):
         cluster = self.cluster(3, ["--fsync", "never"])
@@ -98,7 +83,3 @@ class ShardedOperations(ClusterTest):
         for page in ("/status.json", "/console.json"):
             self.assertIsNone(json.loads(get(node, page)[1])["shards"]["groups"][lost - 1]["leader"])
         self.assertIn("groups", json.loads(self.coterie("status", "--url", node.url(), "--json", code=1))["shards"])
-
-
-if __name__ == "__main__":
-    unittest.main()

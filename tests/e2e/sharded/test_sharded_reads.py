@@ -1,7 +1,6 @@
 """Reads, tracking and the order of pipelines in a sharded cluster (docs/develop/across-groups.md). {b} is in group 2, and {a} in group 3."""
 
 import socket
-import unittest
 
 import redis
 from harness import PATIENCE_S, ClusterTest, long_test, wait_until
@@ -129,7 +128,3 @@ class ShardedReads(ClusterTest):
         cluster.wait_ready([follower.start()])
         connect(outsider).set("key", "new")
         self.assertIn("invalidate", tracker.ask())
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

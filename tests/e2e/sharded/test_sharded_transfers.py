@@ -3,11 +3,10 @@
 import json
 import random
 import subprocess
-import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, Background, free_ports, long_test, wait_until
+from harness import BINARY, PATIENCE_S, Background, coterie, free_ports, long_test, wait_until
 from importing import FAR_MS, LIBRARY, Importer, ImportTest, contents, fill, run
 
 ACCOUNTS = [f"account:{number}" for number in range(20)]
@@ -24,8 +23,7 @@ def transfers(client, done):
 
 class ShardedTransfers(ImportTest):
     def coterie(self, *words, code=0):
-        done = subprocess.run([BINARY, *map(str, words), "--json"], capture_output=True, text=True, timeout=PATIENCE_S * 4, check=False)
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        done = coterie(*words, "--json", code=code)
         return json.loads(done.stdout)
 
     def restored(self, count, *flags, node_flags=()):
@@ -44,9 +42,7 @@ class ShardedTransfers(ImportTest):
         place = [self.folder / "backup", "--key-file", key]
         client = self.target(old[1], socket_timeout=PATIENCE_S)
         client.mset(dict.fromkeys(ACCOUNTS, 100))
-        backup = self.enterContext(subprocess.Popen([BINARY, "backup", "--url", old[2].url(), "--to", *place, "--continuous", "--interval", "200ms"],
-                                                    stdout=subprocess.DEVNULL))
-        self.addCleanup(backup.kill)
+        backup = self.spawn(BINARY, "backup", "--url", old[2].url(), "--to", *place, "--continuous", "--interval", "200ms", stdout=subprocess.DEVNULL)
         wait_until(lambda: old[1].client().info("persistence").get("backup_last_time"), "the first round")
         with transfers(old[1].client(socket_timeout=PATIENCE_S), []):
             self.assertEqual(old.shard("add", "2").returncode, 0)
@@ -124,7 +120,7 @@ class ShardedTransfers(ImportTest):
         backup = ["backup", "--url", node.url(), "--to", self.folder / "backup", "--verify"]
         self.coterie(*backup)
         node.kill()
-        subprocess.run([BINARY, "recover", "--data", node.data, "--group", "3", "--accept-loss"], capture_output=True, check=True)
+        coterie("recover", "--data", node.data, "--group", "3", "--accept-loss", code=0)
         cluster.start()
         wait_until(lambda: node.client().set("{a}", 1), "the recovered group")
         self.assertIn("group 3 was recovered", self.coterie(*backup)["snapshot_reason"])
@@ -171,7 +167,3 @@ class ShardedTransfers(ImportTest):
         run(high.client, "INCR {a}")
         self.imported(importer.switch())
         self.assertEqual(node.client().mget("{a}", "{b}", "{c}"), ["2", "1", None])
-
-
-if __name__ == "__main__":
-    unittest.main()

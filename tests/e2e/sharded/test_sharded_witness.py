@@ -3,17 +3,10 @@
 import json
 import shlex
 import subprocess
-import unittest
 
 import redis
-from harness import BINARY, PATIENCE_S, Background, Cluster, ClusterTest, Node, long_test, wait_until
-from logins import get
-from metrics_page import metrics
+from harness import Background, Cluster, ClusterTest, Node, coterie, get, long_test, metrics, wait_until
 from sharded.numbered_writes import NumberedWrites
-
-
-def run(*words: object) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S * 2, check=False)
 
 
 def voters(listed: dict) -> list[tuple[int, int | None]]:
@@ -26,13 +19,8 @@ class ShardedWitness(ClusterTest):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
-    def two_nodes_and_a_witness(self, *flags: str) -> Cluster:
-        cluster = self.cluster(flags=flags, start=False)
-        cluster[3].flags = ["--witness"]
-        return cluster
-
     def sharded(self) -> Cluster:
-        cluster = self.two_nodes_and_a_witness().start()
+        cluster = self.cluster(witness=3)
         self.succeeds(cluster.shard("add", 2))
         groups = json.loads(self.succeeds(cluster.shard("list", "--json")))["groups"]
         self.assertEqual([(one["copies"], sorted(one["nodes"]), sorted(one["members"]), one.get("witness")) for one in groups], [(2, [1, 2], [1, 2], 3)] * 2)
@@ -130,24 +118,24 @@ class ShardedWitness(ClusterTest):
         cluster[1].client().mset({"{a}": 1, "{b}": 2})
 
         def complaints() -> dict[str, dict]:
-            findings = json.loads(run("doctor", "--json", "--digests", "--url", cluster[1].url()).stdout)["findings"]
+            findings = json.loads(coterie("doctor", "--json", "--digests", "--url", cluster[1].url()).stdout)["findings"]
             return {one["check"]: one for one in findings if one["severity"] != "ok"}
 
         for node in cluster[1], cluster[3]:
-            wait_until(lambda: run("status", "--url", node.url()).returncode == 0, "a healthy status", step_s=0.2)
+            wait_until(lambda: coterie("status", "--url", node.url()).returncode == 0, "a healthy status", step_s=0.2)
         self.assertEqual([get(cluster[3], page)[0] for page in ("/healthz", "/readyz", "/metrics", "/console.json")], [200, 503, 200, 200])
         self.assertEqual([one for one in complaints().values() if "group" in str(one) or "witness" in str(one)], [])
         cluster[3].kill()
-        wait_until(lambda: run("status", "--url", cluster[1].url()).returncode == 1, "a degraded status", step_s=0.2)
+        wait_until(lambda: coterie("status", "--url", cluster[1].url()).returncode == 1, "a degraded status", step_s=0.2)
         self.assertIn("majority", complaints())
 
     def test_a_backup_gives_a_cluster_with_a_witness_again(self) -> None:
-        old, new = self.sharded(), self.two_nodes_and_a_witness()
+        old, new = self.sharded(), self.cluster(flags=[], start=False, witness=3)
         writes, place = NumberedWrites(old.nodes[:2]), old.directory / "backup"
         with Background(writes.run):
             writes.let_pass()
-        self.succeeds(run("backup", "--to", place, "--verify", "--url", old[3].url()))
-        report = json.loads(self.succeeds(run("restore", "--from", place, "--data", new[1].data, "--json")))
+        self.succeeds(coterie("backup", "--to", place, "--verify", "--url", old[3].url()))
+        report = json.loads(self.succeeds(coterie("restore", "--from", place, "--data", new[1].data, "--json")))
         for node in new.start().nodes:
             new.wait_joined(node)
         for command in report["shard_with"]:
@@ -155,7 +143,3 @@ class ShardedWitness(ClusterTest):
         self.wait_for_voters(new, (2, 3), (2, 3))
         new[1].kill()
         writes.check(self, new[2])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,7 +2,6 @@
 
 import socket
 import struct
-import unittest
 
 import redis
 from harness import PATIENCE_S, ClusterTest, in_threads, long_test, usual_elections, wait_until
@@ -57,7 +56,3 @@ class ShardedWrites(ClusterTest):
             client.xgroup_create(stream, "workers", id=0)
         reply = client.execute_command("XREADGROUP", *"GROUP workers one CLAIM 0 STREAMS a b 0 >".split())
         self.assertEqual(reply, [["a", []], ["b", [["1-1", ["field", value]]]]])
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -4,10 +4,9 @@ import json
 import shutil
 import subprocess
 import tempfile
-import unittest
 
 import redis
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports_for_up, long_test, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports_for_up, long_test, run_program, wait_until
 
 
 class Sharding(ClusterTest):
@@ -58,13 +57,12 @@ class Sharding(ClusterTest):
     def test_all_nodes_restart_from_snapshots_taken_after_many_transactions(self):
         cluster = self.cluster(3, shards=2)
         load = ["redis-benchmark", "-h", "127.0.0.1", "-p", str(cluster[1].resp_port), "-t", "set", "-n", "40000", "-P", "16", "-r", "1000000000"]
-        subprocess.run(load, capture_output=True, timeout=PATIENCE_S * 4, check=True)
+        run_program(*load, code=0)
         keys = cluster[1].client(socket_timeout=PATIENCE_S).dbsize()
         self.assertGreater(keys, 39_000)
         for node in cluster.nodes:
             node.client(socket_timeout=PATIENCE_S).save()
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill_all()
         for node in cluster.nodes:
             node.start()
         cluster.wait_ready()
@@ -89,8 +87,7 @@ class Sharding(ClusterTest):
         self.entry = cluster[3]
         self.shard(cluster, "add", "--copies", 1)
         holder = str(self.entry.shard_list()["groups"][0]["members"][0])
-        drain = subprocess.run([BINARY, "drain", holder, "--grace", "0s", "--url", self.entry.url()], capture_output=True, text=True, check=False)
-        self.assertEqual(drain.returncode, 1)
+        drain = run_program(BINARY, "drain", holder, "--grace", "0s", "--url", self.entry.url(), code=1)
         self.assertIn("these groups have no majority: 2.", drain.stdout)
 
     def test_up_shards_a_cluster_once(self):
@@ -108,7 +105,3 @@ class Sharding(ClusterTest):
                 self.assertEqual(redis.Redis(port=port + run, socket_timeout=PATIENCE_S).incr("runs"), run)
             finally:
                 subprocess.run([BINARY, "down", "--data", data], capture_output=True, check=False)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

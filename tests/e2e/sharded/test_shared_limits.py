@@ -1,9 +1,7 @@
 """The groups of a sharded cluster share maxmemory, the ceiling and quotas (docs/operate/memory.md)."""
 
-import unittest
-
-import test_limits
-import test_memory
+from limits import test_limits
+from memory import test_memory
 from harness import ClusterTest, long_test, wait_until
 from limits_across_groups import on_shards
 
@@ -32,7 +30,3 @@ class SharedLimits(ClusterTest):
         client = self.cluster(1, ["--memory-limit", "1gb"], shards=2)[1].client()
         script = "redis.call('INCR', KEYS[1]) return string.rep('x', 12e6)"
         self.assertEqual(len(client.eval(script, 2, "a", "b")), 12_000_000)
-
-
-if __name__ == "__main__":
-    unittest.main()

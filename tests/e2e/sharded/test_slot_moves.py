@@ -1,7 +1,5 @@
 """Slots move between real groups while clients use them."""
 
-import unittest
-
 from harness import Background, ClusterTest, wait_until
 
 SLOT = "3300-3300"  # of the hash tag {b}, in group 2
@@ -47,7 +45,3 @@ class SlotMoves(ClusterTest):
         self.assertEqual(popped + [int(job) for job in client.lrange("{b}queue", 0, -1)], list(range(jobs + len(popped))))
         self.assertEqual(others(), before)
         self.assertEqual(client.dbsize(), 4)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,13 +6,11 @@ import pathlib
 import shutil
 import signal
 import socket
-import subprocess
 import unittest
 
 import redis
 
-from certificates import Authority
-from harness import BINARY, PATIENCE_S, files_below, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, Authority, coterie, files_below, free_ports, wait_until
 from importing import ImportTest, contents, fill, raw
 
 DEBIAN_CONF = "/etc/redis/redis.conf"
@@ -28,7 +26,7 @@ class StandInTest(ImportTest):
     def setUp(self):
         super().setUp()
         self.link, self.dir, self.temporary, self.log = (self.folder / name for name in ("redis-server", "the data", "tmp", "log"))
-        self.link.symlink_to(os.path.abspath(BINARY))
+        self.link.symlink_to(BINARY)
         self.dir.mkdir()
         self.temporary.mkdir()
         self.port, self.other_port = free_ports(2)
@@ -36,11 +34,7 @@ class StandInTest(ImportTest):
 
     def launch(self, *words, port=None):
         self.log.unlink(missing_ok=True)
-        with open(self.log, "wb") as log:
-            server = subprocess.Popen([self.link, *map(str, words), "--bind", "127.0.0.1", "-::1", "--port", str(port or self.port)], cwd=self.dir,
-                                      env=self.environment, stdout=log, stderr=log)
-        self.addCleanup(self.kill, server)
-        return server
+        return self.spawn(self.link, *words, "--bind", "127.0.0.1", "-::1", "--port", port or self.port, cwd=self.dir, env=self.environment, log=self.log)
 
     def start(self, *words, **options):
         server = self.launch(*words, **options)
@@ -241,7 +235,7 @@ class Data(StandInTest):
         for path, content in files.items():
             path.write_bytes(content)
         self.assertEqual(node.start().wait_exit(), 65)
-        up, doctor = (subprocess.run([BINARY, word, "--data", data], capture_output=True, text=True, timeout=PATIENCE_S) for word in ("up", "doctor"))
+        up, doctor = (coterie(word, "--data", data) for word in ("up", "doctor"))
         self.assertEqual(up.returncode, 65)
         for path in files:
             for said in node.log_text(), up.stderr, doctor.stdout:
@@ -256,7 +250,3 @@ class Data(StandInTest):
         node.kill()
         (data / "dump.rdb").touch()
         self.assertEqual(node.start().wait_exit(), 65)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

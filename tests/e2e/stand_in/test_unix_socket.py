@@ -1,19 +1,13 @@
 """A node's Unix socket and its further addresses: docs/reference/configuration.md."""
 
 import os
-import pathlib
-import subprocess
-import sys
-import unittest
 
 import redis
 
-from certificates import Authority
-from harness import BINARY, PATIENCE_S, wait_until
+from harness import BINARY, Authority, run_program, wait_until
 from importing import ImportTest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "python"))
-import coterie  # noqa: E402
+import coterie
 
 
 class UnixSocket(ImportTest):
@@ -29,9 +23,7 @@ class UnixSocket(ImportTest):
         return node
 
     def coterie(self, *words):
-        done = subprocess.run([os.path.abspath(BINARY), *words], cwd=self.folder, capture_output=True, text=True, timeout=PATIENCE_S)
-        self.assertEqual(done.returncode, 0, f"{words}: {done.stdout}{done.stderr}")
-        return done.stdout
+        return run_program(BINARY, *words, cwd=self.folder, code=0).stdout
 
     def test_the_file(self):
         self.path.write_text("mine")
@@ -68,7 +60,7 @@ class UnixSocket(ImportTest):
         self.assertIn("0 problems", self.coterie("doctor", *at))
         self.coterie("member", "list", *at)
         self.coterie("shard", "list", *at)
-        self.assertEqual(self.coterie("lock", "door", *at, "--", os.path.abspath(BINARY), "lock", "inner", "--", "echo", "held"), "held\n")
+        self.assertEqual(self.coterie("lock", "door", *at, "--", BINARY, "lock", "inner", "--", "echo", "held"), "held\n")
         self.coterie("bench", "--url", self.url + "?db=2", "--clients", "2", "--duration", "100ms")
         self.assertGreater(redis.Redis(unix_socket_path=str(self.path), password="secret", db=2).dbsize(), 0)
         self.coterie("backup", "--to", "backup", *at)
@@ -86,7 +78,3 @@ class UnixSocket(ImportTest):
         self.coterie("shard", "add", "--url", self.url)
         cluster.wait_settled()
         self.use_clients_and_subcommands()
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

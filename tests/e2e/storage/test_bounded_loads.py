@@ -1,8 +1,6 @@
 """Single requests that touch more cold data than a ulimit allows, and the replay of each after a kill."""
 
 import random
-import subprocess
-import unittest
 
 import redis
 
@@ -19,9 +17,7 @@ def body(number):
 class BoundedLoads(ClusterTest):
     def setUp(self):
         super().setUp()
-        self.nodes = self.cluster(1, ["--tiering", "yes"], start=False)
-        self.nodes[1].started_by = ["prlimit", "--core=0", f"--data={160 << 20}"]
-        self.nodes.start()
+        self.nodes = self.cluster(1, ["--tiering", "yes"], started_by=["prlimit", "--core=0", f"--data={160 << 20}"])
         wait_until(lambda: self.client().info("tiering")["tiering_in_force"], "tiering to be in force")
 
     def client(self):
@@ -73,9 +69,8 @@ class BoundedLoads(ClusterTest):
 
 class SmallestNode(ClusterTest):
     def test_a_pipeline_reads_more_than_the_cache_holds(self):
-        cluster = self.cluster(1, ["--tiering", "yes"], start=False)
-        cluster[1].started_by = ["prlimit", "--core=0", f"--data={64 << 20}"]
-        client = cluster.start()[1].client(decode_responses=False)
+        cluster = self.cluster(1, ["--tiering", "yes"], started_by=["prlimit", "--core=0", f"--data={64 << 20}"])
+        client = cluster[1].client(decode_responses=False)
         wait_until(lambda: client.info("tiering")["tiering_in_force"], "tiering to be in force")
         pipeline = client.pipeline(transaction=False)
         for number in range(300):
@@ -88,10 +83,7 @@ class FullDisk(ClusterTest):
     def test_trimming_in_several_groups_leaves_room_to_delete(self):
         cluster = self.cluster(1, ["--tiering", "yes", "--memory-limit", "200mb"], start=False, shards=3)
         node = cluster[1]
-        node.data.mkdir(parents=True)
-        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=300m", "tmpfs", str(node.data)], capture_output=True).returncode != 0:
-            self.skipTest("this machine allows no mounts")
-        self.addCleanup(subprocess.run, ["umount", "-l", str(node.data)], check=False)
+        self.mount_tmpfs(node.data, "300m")
         cluster.start()
         client, keys = node.client(socket_timeout=120), []
         with self.assertRaisesRegex(redis.ResponseError, "DISKFULL"):
@@ -111,7 +103,3 @@ class FullDisk(ClusterTest):
         wait_until(lambda: node.client().delete(*keys[::2]) is not None, "keys to be deleted")
         wait_until(lambda: node.client().set("more", "data"), "writes to be taken again")
         self.assertEqual(node.client(decode_responses=False).lindex(1, -1), body(1))
-
-
-if __name__ == "__main__":
-    unittest.main()

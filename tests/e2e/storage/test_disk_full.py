@@ -3,27 +3,18 @@
 import contextlib
 import itertools
 import os
-import subprocess
 import time
-import unittest
 import urllib.error
 import urllib.request
 
 import redis
 
-from harness import BINARY, LONGER_THAN_SILENCE_S, PATIENCE_S, ClusterTest, long_test, wait_until
+from harness import LONGER_THAN_SILENCE_S, PATIENCE_S, ClusterTest, coterie, long_test, wait_until
 
 
 class DiskFull(ClusterTest):
-    def mounted(self, node, megabytes):
-        node.data.mkdir(parents=True)
-        if subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "tmpfs", str(node.data)],
-                          capture_output=True).returncode != 0:
-            self.skipTest("this machine allows no mounts")
-        self.addCleanup(subprocess.run, ["umount", "-l", str(node.data)], check=False)
-
-    def resize(self, node, megabytes):
-        subprocess.run(["mount", "-o", f"remount,size={megabytes}m", str(node.data)], check=True)
+    def mount_disk(self, node, megabytes):
+        node.resize_disk = self.mount_tmpfs(node.data, f"{megabytes}m")
 
     def fill(self, client, until, limit=2_000):
         """Writes 100 kB values until `until(error or None)` says so."""
@@ -39,29 +30,29 @@ class DiskFull(ClusterTest):
 
     def test_one_full_follower_stops_nothing(self):
         cluster = self.cluster(start=False)
-        self.mounted(cluster[2], 48)
+        self.mount_disk(cluster[2], 48)
         cluster.start()
         writer = cluster[1].client(decode_responses=False)
         self.fill(writer, lambda error: self.assertIsNone(error) or cluster[2].status()["disk_full"])
         for i in range(50):
             writer.set("after", i)
         self.assertEqual(writer.get("after"), b"49")
-        self.resize(cluster[2], 512)
+        cluster[2].resize_disk("512m")
         wait_until(lambda: not cluster[2].status()["disk_full"], "the disk to have room again")
         cluster.wait_same_state()
 
     @long_test
     def test_a_full_majority_refuses_writes_and_heals(self):
         cluster = self.cluster(start=False, flags=["--request-timeout", "3s"])
-        self.mounted(cluster[2], 48)
-        self.mounted(cluster[3], 48)
+        self.mount_disk(cluster[2], 48)
+        self.mount_disk(cluster[3], 48)
         cluster.start()
         writer = cluster[1].client(decode_responses=False, retry=None)
         writer.set("before", b"kept")
         refused = self.fill(writer, lambda error: error is not None and error.startswith("DISKFULL"))
         self.assertIn("make room", refused)
         for node in cluster.nodes[1:]:
-            self.resize(node, 512)
+            node.resize_disk("512m")
         cluster.wait_ready()
         wait_until(lambda: writer.set("after", b"1"), "writes to be taken again")
         self.assertEqual(writer.get("before"), b"kept")
@@ -70,7 +61,7 @@ class DiskFull(ClusterTest):
     def on_small_disks(self, count, megabytes, flags=(), shards=0):
         cluster = self.cluster(count, flags, start=False, shards=shards)
         for node in cluster.nodes:
-            self.mounted(node, megabytes)
+            self.mount_disk(node, megabytes)
         return cluster
 
     def grow_until_refused(self, client, *wrapper):
@@ -86,8 +77,7 @@ class DiskFull(ClusterTest):
     def crash_and_flush(self, cluster):
         client = cluster[1].client(decode_responses=False, retry=None)
         self.grow_until_refused(client)
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill_all()
         cluster.start()
         client = cluster[1].client(decode_responses=False, retry=None)
         self.assertEqual(client.exists("key-0", "key-1", "key-2", "key-3"), 4)
@@ -156,11 +146,7 @@ class DiskFull(ClusterTest):
         with self.assertRaises(urllib.error.HTTPError) as refusal:
             urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/readyz", timeout=PATIENCE_S)
         self.assertIn(b"the disk is full", refusal.exception.read())
-        self.assertIn("full disk", subprocess.run([BINARY, "doctor", "--url", node.url()], capture_output=True, text=True, check=False).stdout)
+        self.assertIn("full disk", coterie("doctor", "--url", node.url()).stdout)
         (node.data / "other").unlink()
         cluster.wait_ready()
         self.assertEqual(node.client().get("before"), "kept")
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

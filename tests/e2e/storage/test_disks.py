@@ -1,12 +1,10 @@
 """Disks that are wiped or damaged: the node returns and can carry the cluster; a wiped majority serves nobody."""
 
 import hashlib
-import subprocess
-import unittest
 
 import redis
 
-from harness import BINARY, ClusterTest, long_test, wait_until
+from harness import ClusterTest, coterie, long_test, wait_until
 
 
 def content(directory):
@@ -44,8 +42,7 @@ class Disks(ClusterTest):
         # Now the others go, one after the other: the wiped one's vote and data must carry.
         other.kill()
         self.fill(cluster, 500, 500)
-        other.start()
-        wait_until(other.ready, "the other to be back")
+        other.start().wait_ready()
         leader.kill()
         wait_until(wiped.ready, "a majority with the wiped node")
         self.check(wiped, 1000)
@@ -95,12 +92,9 @@ class Disks(ClusterTest):
         survivor.kill()
         logs = {name: digest for name, digest in content(survivor.data).items() if name.endswith((".snap",))}
         self.assertEqual(logs, {name: digest for name, digest in before.items() if name.endswith((".snap",))})
-        said = subprocess.run([BINARY, "recover", "--data", str(survivor.data)], capture_output=True, text=True)
-        self.assertEqual(said.returncode, 0, said.stderr)
+        said = coterie("recover", "--data", survivor.data, code=0)
         self.assertRegex(said.stdout, "nothing was changed; with --accept-loss .* a login whose revocation it has missed works again")
-        said = subprocess.run([BINARY, "recover", "--data", str(survivor.data), "--accept-loss"],
-                              capture_output=True, text=True)
-        self.assertEqual(said.returncode, 0, said.stderr)
+        said = coterie("recover", "--data", survivor.data, "--accept-loss", code=0)
         self.assertIn("accepted", said.stdout)
         survivor.start()
         for node in cluster.nodes:
@@ -111,9 +105,7 @@ class Disks(ClusterTest):
         cluster.wait_same_state()
 
     def recover(self, node, *flags):
-        said = subprocess.run([BINARY, "recover", "--data", str(node.data), *flags], capture_output=True, text=True)
-        self.assertEqual(said.returncode, 0, said.stderr)
-        return said.stdout
+        return coterie("recover", "--data", node.data, *flags, code=0).stdout
 
     @long_test
     def test_a_cluster_killed_under_a_weaker_mode_founds_nothing_over_its_data(self):
@@ -122,16 +114,14 @@ class Disks(ClusterTest):
         cluster.wait_same_state()
         # In this mode a node applies an entry before it has written it.
         wait_until(lambda: any(b"value-199" in path.read_bytes() for path in cluster[2].data.glob("*.log")), "node 2 to write its log")
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill_all()
         for _ in range(2):  # the second time they have been given up already
             for node in cluster.nodes:
                 node.start()
             for node in cluster.nodes:
                 wait_until(lambda: "given up" in node.status()["not_ready_reason"], "the reason to be said")
                 self.assertFalse(node.ready())
-            for node in cluster.nodes:
-                node.kill()
+            cluster.kill_all()
         self.assertIn("its log ends at", self.recover(cluster[2]))
         self.assertIn("accepted", self.recover(cluster[2], "--accept-loss"))
         for node in (cluster[1], cluster[3]):
@@ -193,12 +183,7 @@ class Disks(ClusterTest):
                 pipeline.set(f"big-{i}", value)
             pipeline.execute()
         wait_until(lambda: cluster.leader().status()["snapshot"] > 0, "a snapshot")
-        lagging.start()
-        wait_until(lagging.ready, "the node to be back")
+        lagging.start().wait_ready()
         cluster.wait_same_state()
         self.assertIn("snapshot", lagging.log_text())
         self.assertEqual(lagging.client().get("big-499"), value)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -1,12 +1,10 @@
 """Deleted data leave the files of all nodes. The values are random, so compression leaves them readable."""
 
 import random
-import subprocess
-import unittest
 
 import redis
 
-from harness import BINARY, Background, ClusterTest, long_test, wait_until
+from harness import Background, ClusterTest, coterie, long_test, wait_until
 from test_tiering import TIERING
 
 KEYS = 90
@@ -51,8 +49,7 @@ class Erasure(ClusterTest):
         self.assertEqual(cluster[2].client().execute_command("COTERIE", "ERASE"), "OK")
         self.assertEqual(files_with(cluster, deleted), set())
         self.assertTrue(files_with(cluster, [KEYS - 1]))
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill_all()
         client = cluster.start()[1].client(decode_responses=False)
         self.assertEqual(client.lrange("list", 0, -1), [secret(number) for number in range(len(deleted), KEYS)])
         self.assertEqual(client.hget("hash", KEYS - 1), secret(KEYS - 1))
@@ -99,7 +96,7 @@ class Erasure(ClusterTest):
         wait_until(lambda: client.info("persistence")["erase_unfinished_nodes"] == away.number, "the others to finish")
         client.config_set("erase-deleted-within", 2)
         wait_until(lambda: client.info("persistence")["erase_overdue"], "the erasure to be overdue")
-        doctor = subprocess.run([BINARY, "doctor", "--url", cluster.leader().url()], capture_output=True, text=True)
+        doctor = coterie("doctor", "--url", cluster.leader().url())
         self.assertIn("longer than erase-deleted-within allows", doctor.stdout)
         client.config_set("erase-deleted-within", 0)
         away.start()
@@ -138,7 +135,3 @@ class Erasure(ClusterTest):
                 cluster[1].client().flushall()
                 cluster[1].client().execute_command("COTERIE", "ERASE")
                 self.assertEqual(files_with(cluster, deleted), set())
-
-
-if __name__ == "__main__":
-    unittest.main()

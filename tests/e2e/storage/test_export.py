@@ -6,7 +6,6 @@ import random
 import signal
 import socket
 import subprocess
-import unittest
 
 from harness import BINARY, PATIENCE_S, free_ports, wait_until
 from importing import FAR_MS, LIBRARY, Importer, ImportTest, contents, fill, run
@@ -31,11 +30,8 @@ class ExportTest(ImportTest):
     server = "redis-7.0"
 
     def begin(self, port, *flags, server=None, started_by=()):
-        process = self.enterContext(subprocess.Popen(
-            [*started_by, BINARY, "export", "--url", f"redis://127.0.0.1:{port}", "--to", self.folder / "export.rdb", "--for", server or self.server,
-             "--json", *flags], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(*started_by, BINARY, "export", "--url", f"redis://127.0.0.1:{port}", "--to", self.folder / "export.rdb", "--for",
+                          server or self.server, "--json", *flags, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
 
     def ended(self, process, code):
         report = json.loads(process.communicate(timeout=4 * PATIENCE_S)[0])
@@ -194,7 +190,3 @@ class Exports(ExportTest):
                 pass
         self.ended(process, 0)
         self.assertEqual((self.files(), (self.folder / "export.rdb").read_bytes()), (["export.rdb"], file))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,10 +3,8 @@
 import random
 import secrets
 import signal
-import subprocess
-import unittest
 
-from harness import BINARY, ClusterTest, long_test, wait_until
+from harness import ClusterTest, coterie, long_test, wait_until
 
 KEYS = 6_000
 
@@ -56,7 +54,7 @@ class Increments(ClusterTest):
         node.client().save()
         node.kill()
         base = snapshots(node)[0]
-        subprocess.run([BINARY, "recover", "--data", node.data, "--encryption-key-file", self.key_file, "--accept-loss"], capture_output=True, check=True)
+        coterie("recover", "--data", node.data, "--encryption-key-file", self.key_file, "--accept-loss", code=0)
         self.assertEqual(cluster.start()[1].client().dbsize(), KEYS - 1)
         node.kill()
         base.unlink()
@@ -81,7 +79,3 @@ class Increments(ClusterTest):
         cluster.wait_same_state()
         self.assertIn("installed, as an increment", away.log_text())
         self.assertLess(snapshots(away)[-1].stat().st_size, 0.03 * snapshots(away)[0].stat().st_size)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,12 +1,9 @@
 """Single collections that are larger than a node's memory. A ulimit enforces that memory."""
 
-import subprocess
-import unittest
-
 import redis
 
-from harness import BINARY, ClusterTest, long_test, wait_until
-from test_tiering import LIMITED, MIB, TIERING, damage, figure, value
+from test_tiering import LIMITED, TIERING, damage, figure, value
+from harness import BINARY, MIB, ClusterTest, coterie, long_test, run_program, wait_until
 
 ELEMENT_BYTES = 4_000
 MANY = 50_000  # well above that memory
@@ -25,16 +22,12 @@ def fill(node, command, key, count=MANY):
 
 class LargeCollections(ClusterTest):
     def tiered(self, count, flags=()):
-        cluster = self.cluster(count, [*TIERING, *flags], start=False)
-        for node in cluster.nodes:
-            node.started_by = LIMITED
-        cluster.start()
+        cluster = self.cluster(count, [*TIERING, *flags], started_by=LIMITED)
         wait_until(lambda: figure(cluster[1], "in_force"), "tiering to be in force")
         return cluster
 
     def coterie(self, *words):
-        done = subprocess.run([*LIMITED, BINARY, *map(str, words)], capture_output=True, text=True)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        run_program(*LIMITED, BINARY, *words, code=0)
 
     def expect_scores(self, node):
         client = node.client(decode_responses=False)
@@ -94,8 +87,7 @@ class LargeCollections(ClusterTest):
         old.wait_settled()
         self.coterie("export", "--for", "redis-7.4", "--url", old[1].url(), "--to", old.directory / "pages.rdb")
         new = self.tiered(1)
-        done = subprocess.run([BINARY, "import", "--from", old.directory / "pages.rdb", "--url", new[1].url()], capture_output=True, text=True)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        coterie("import", "--from", old.directory / "pages.rdb", "--url", new[1].url(), code=0)
         client = new[1].client(decode_responses=False)
         self.assertEqual((client.hlen("pages"), client.hmget("pages", 7, 12_345)), (MANY, [b"new", element(12_345)]))
 
@@ -110,7 +102,3 @@ class LargeCollections(ClusterTest):
         self.assertLess(figure(node, "reads") - reads, 10)
         self.assertEqual(client.lpop("jobs"), element(40_000))
         wait_until(lambda: client.set("a", 1) and client.save() and figure(node, "file_bytes") < 32 * MIB, "the space to come back")
-
-
-if __name__ == "__main__":
-    unittest.main()

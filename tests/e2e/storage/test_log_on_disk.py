@@ -1,11 +1,9 @@
 """A node keeps little of its log in memory: followers and restarts are served from the disk."""
 
 import os
-import unittest
 
-from harness import ClusterTest, long_test, wait_until
+from harness import MIB, ClusterTest, long_test, new_key_file, wait_until
 
-MIB = 1 << 20
 KEYS = [f"key{number}" for number in range(32)]
 
 
@@ -25,8 +23,7 @@ class LogOnDisk(ClusterTest):
 
     def test_an_encrypted_log_feeds_a_follower_and_a_restart(self):
         cluster = self.cluster(start=False)
-        key = cluster.directory / "master.key"
-        key.write_text(os.urandom(32).hex())
+        key = new_key_file(cluster.directory / "master.key")
         flags = ("--encryption-key-file", str(key))
         for node in cluster.nodes:
             node.start(*flags)
@@ -58,7 +55,3 @@ class LogOnDisk(ClusterTest):
         cluster.wait_ready([first, behind])
         self.assertEqual([behind.client().getdel(key) for key in KEYS], [value] * len(KEYS))
         self.assertNotIn("installed", behind.log_text())
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

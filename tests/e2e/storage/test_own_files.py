@@ -10,13 +10,9 @@ import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest, long_test, wait_until
+from harness import ClusterTest, coterie, long_test, run_program, wait_until
 
 SECTOR_BYTES = 4096
-
-
-def coterie(*words):
-    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S * 3, check=False)
 
 
 def overwrite(path, offset, data=b"damage"):
@@ -145,7 +141,7 @@ class OwnFiles(ClusterTest):
         node.data.mkdir()
         with open(image, "wb") as file:
             file.truncate(256 << 20)
-        subprocess.run(["mkfs.btrfs", "-q", image], check=True, capture_output=True)
+        run_program("mkfs.btrfs", "-q", image, code=0)
         if subprocess.run(["mount", "-o", "loop", image, node.data], capture_output=True, check=False).returncode != 0:
             self.skipTest("this machine cannot mount btrfs")
         self.addCleanup(subprocess.run, ["umount", "-l", node.data], check=False)
@@ -158,7 +154,3 @@ class OwnFiles(ClusterTest):
                         pass
         self.assertEqual(sum(client.delete(f"key:{i}") for i in range(250)), 250)
         self.assertTrue(client.flushall())
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

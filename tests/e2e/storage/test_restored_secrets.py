@@ -3,7 +3,6 @@
 import json
 import secrets
 import subprocess
-import unittest
 
 import redis
 
@@ -83,9 +82,8 @@ class RestoredSecrets(ClusterTest):
             primary.client().execute_command("ACL", "SETUSER", "app", "on", ">old", "~*", "+@all")
             primary.client().set("orders", "secret")
             self.coterie("standby", "create", "--from", primary.url(), "--url", standby.url())
-            follower = self.enterContext(subprocess.Popen([BINARY, "standby", "follow", "--from", primary.url(), "--url", standby.url(), "--interval", "20ms"],
-                                                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
-            self.addCleanup(follower.kill)
+            self.spawn(BINARY, "standby", "follow", "--from", primary.url(), "--url", standby.url(), "--interval", "20ms",
+                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             wait_until(lambda: self.reads(standby, "app", "old"), "the first copy")
             moment = f"index:{self.back_up(standby, place)['index']}"
             primary.client().execute_command("ACL", "DELUSER", "app")
@@ -127,7 +125,3 @@ class RestoredSecrets(ClusterTest):
                             (["restore", "--from", "-", "--key-file", key, "--data", place.parent / "two"], 1)):
             self.assertEqual(self.coterie(*words, code=code, says="--plaintext", input=piped), b"")
             self.coterie(*words, "--plaintext", input=piped)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -39,8 +39,7 @@ class SlowDisks(ClusterTest):
 
     def test_a_cluster_starts(self):
         cluster = self.slowed(3, 200)
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill_all()
         cluster.start()
         self.assertEqual(cluster[1].client(retry=None).incr("n"), 1)
 
@@ -74,7 +73,3 @@ class SlowDisks(ClusterTest):
         client = self.slowed(3, 1200, shards=4)[1].client(retry=None, socket_timeout=PATIENCE_S)
         self.assertTrue(client.mset({key: "new" for key in "abcd"}))
         self.assertEqual([client.get(key) for key in "abcd"], ["new"] * 4)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -5,13 +5,11 @@ import random
 import secrets
 import signal
 import subprocess
-import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, SANITIZER, ClusterTest, long_test, wait_until
+from harness import BINARY, MIB, PATIENCE_S, SANITIZER, ClusterTest, as_dict, coterie, long_test, run_program, wait_until
 
-MIB = 1 << 20
 LIMITED = ["prlimit", f"--data={160 * MIB}"]
 TIERING = ["--tiering", "yes"]
 ALL_COLD = [*TIERING, "--tiering-cache", "0"]
@@ -41,16 +39,9 @@ def damage(node, content):
         file.write(b"damage")
 
 
-def as_dict(words):
-    return dict(zip(words[::2], words[1::2]))
-
-
 class Tiering(ClusterTest):
     def tiered(self, count, flags=TIERING, started_by=(), shards=0):
-        cluster = self.cluster(count, flags, start=False, shards=shards)
-        for node in cluster.nodes:
-            node.started_by = started_by
-        cluster.start()
+        cluster = self.cluster(count, flags, shards=shards, started_by=started_by)
         wait_until(lambda: figure(cluster[1], "in_force"), "tiering to be in force")
         return cluster
 
@@ -60,8 +51,7 @@ class Tiering(ClusterTest):
 
     def coterie(self, *words):
         limit = [] if SANITIZER else LIMITED  # a sanitizer needs an unlimited address space
-        done = subprocess.run([*limit, BINARY, *map(str, words)], capture_output=True, text=True)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        run_program(*limit, BINARY, *words, code=0)
 
     @long_test
     def test_more_than_memory_through_a_kill_a_backup_and_a_new_node(self):
@@ -252,10 +242,10 @@ class Tiering(ClusterTest):
             node.client().save()
             damage(node, value(77))
             export = [BINARY, "export", "--for", "coterie", "--url", node.url(), "--to", node.cluster.directory / "dump.rdb"]
-            failed = subprocess.run(export, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+            failed = run_program(*export)
             self.assertEqual((failed.returncode, '"77" in database 0' in failed.stderr), (65, True), failed.stderr)
             node.client().delete(77)
-            subprocess.run(export, capture_output=True, timeout=PATIENCE_S, check=True)
+            run_program(*export, code=0)
 
     @long_test
     def test_lost_files_of_groups_are_repaired(self):
@@ -269,7 +259,7 @@ class Tiering(ClusterTest):
         cluster[2].start()
         wait_until(lambda: figure(cluster[2], "repaired_values") == 300, "the repair")
         self.expect(cluster[2], range(300), 500)
-        doctor = subprocess.run([BINARY, "doctor", "--url", cluster[2].url()], capture_output=True, text=True)
+        doctor = coterie("doctor", "--url", cluster[2].url())
         self.assertIn("has had to repair 300", doctor.stdout)
 
     def test_a_script_never_gets_a_damaged_value(self):
@@ -309,10 +299,7 @@ class Tiering(ClusterTest):
     def test_a_full_disk_refuses_writes_until_keys_are_deleted(self):
         cluster = self.cluster(1, [*TIERING, "--memory-limit", "128mb"], start=False)
         node = cluster[1]
-        node.data.mkdir()
-        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256m", "tmpfs", node.data], capture_output=True).returncode != 0:
-            self.skipTest("this machine allows no mounts")
-        self.addCleanup(subprocess.run, ["umount", "-l", node.data], check=False)
+        self.mount_tmpfs(node.data, "256m")
         client = cluster.start()[1].client()
         for first in range(0, 8000, 500):
             wait_until(lambda: fill(node, range(first, first + 500)) is None, "room")
@@ -323,7 +310,3 @@ class Tiering(ClusterTest):
         for first in range(20_000, 24_000, 500):
             wait_until(lambda: fill(node, range(first, first + 500)) is None, "the space to come back")
         self.expect(node, range(0, 8000, 51))
-
-
-if __name__ == "__main__":
-    unittest.main()

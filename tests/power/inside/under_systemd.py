@@ -11,13 +11,12 @@ import unittest
 import redis
 
 import harness
-import test_drill
-import test_memory
-from harness import ClusterTest, wait_until
+from operations import test_drill
+from memory import test_memory
+from harness import MIB, ClusterTest, wait_until
 from heap_load import HeapLoad
 from services import UNIT, Service, properties, systemctl
 
-MIB = 1 << 20
 STATE = "/var/lib/coterie"
 
 

@@ -4,6 +4,6 @@ target_link_libraries(fault_actor PRIVATE coterie_recipes)
 add_executable(fault_child child.cc)
 target_include_directories(fault_child PRIVATE ${PROJECT_SOURCE_DIR})
 
-add_test(NAME recipes.faults COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_faults.py)
+coterie_python_test(recipes.faults ${CMAKE_CURRENT_SOURCE_DIR}/test_faults.py)
 set_tests_properties(recipes.faults PROPERTIES LABELS slow TIMEOUT 1200 RUN_SERIAL ON
   ENVIRONMENT "${environment};COTERIE_FAULT_ACTOR=$<TARGET_FILE:fault_actor>;COTERIE_FAULT_CHILD=$<TARGET_FILE:fault_child>")

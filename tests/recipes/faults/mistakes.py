@@ -6,8 +6,7 @@ import coterie.objects
 import harness
 import redis
 from actors import now
-from beside_redis import RedisServer
-from forwarder import Forwarder
+from harness import Forwarder, RedisServer
 from holder_cells import Lock
 from queue_cells import Queue
 from stage import Fault

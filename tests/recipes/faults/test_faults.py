@@ -1,6 +1,6 @@
 """Every recipe, through every front, under every fault. See docs/internals/testing/recipes.md.
 
-    COTERIE_BINARY=build/release/coterie /usr/bin/python3 tests/recipes/faults/test_faults.py
+    tests/run tests/recipes/faults/test_faults.py
 
 COTERIE_CELLS is a regular expression that selects cells by names such as "queue, shell, paused".
 """
@@ -93,7 +93,3 @@ class Mistakes(unittest.TestCase):
 
     def test_the_lock_fails_on_a_redis_that_fails_over(self):
         self.fails(LockOnRedis, "Redis", RedisFailover, r"(?s)--model mutex.*was given the lock while client \d+ surely held it")
-
-
-if __name__ == "__main__":
-    unittest.main()

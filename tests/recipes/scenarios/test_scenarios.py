@@ -16,9 +16,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent))
 
 from base import coterie, shared_node  # noqa: E402
-from certificates import Authority  # noqa: E402
 from coterie import _settings, _url  # noqa: E402
-from harness import BINARY, Cluster, free_ports, wait_until  # noqa: E402
+from harness import BINARY, Authority, Cluster, free_ports, wait_until  # noqa: E402
 from tap import Tap  # noqa: E402
 
 CPP_CLIENT = os.environ.get("COTERIE_SCENARIO_CLIENT") or pathlib.Path(BINARY).with_name("scenario_client")
@@ -194,6 +193,3 @@ class Python(Scenarios, unittest.TestCase):
 
 
 add_scenarios()
-
-if __name__ == "__main__":
-    unittest.main()
