@@ -11,12 +11,10 @@ import shutil
 import sys
 import tempfile
 import types
-import unittest
 
 import redis
 
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / "e2e"), str(TESTS / "picture")]
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "picture"))
 from browser import Browser  # noqa: E402
 from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports_for_up, get, run_program, wait_until  # noqa: E402
 
@@ -58,11 +56,18 @@ CONTRAST = """(() => {
 })()"""
 
 
-class Console(ClusterTest):
-    browser = None
+class PageTest(ClusterTest):
+    path, screenshot_prefix = "/console", ""
 
-    def open(self, node, login="", path="/console"):
-        self.page = self.browser.page(f"http://{login}127.0.0.1:{node.http_port}{path}", *WIDE)
+    @classmethod
+    def setUpClass(cls):
+        if not shutil.which("chromium"):
+            print("chromium is not installed")
+            sys.exit(77)
+        cls.browser = cls.enterClassContext(Browser())
+
+    def open(self, node, login="", path=None):
+        self.page = self.browser.page(f"http://{login}127.0.0.1:{node.http_port}{path or self.path}", *WIDE)
         self.addCleanup(self.page.close)
         self.shows("#which", f"node {node.number}")
 
@@ -73,8 +78,23 @@ class Console(ClusterTest):
         try:
             wait_until(lambda: text in self.text(selector), f"{selector} to show {text!r}", step_s=0.1)
         except AssertionError as failure:
-            self.fail(f"{failure}. It shows {self.text(selector)!r}")
+            self.fail(f"{failure}. It shows {self.text(selector)[:2000]!r}")
 
+    def look(self, name):
+        """On each screen and in each scheme, everything fits and can be read."""
+        for size, screen in ((NARROW, "narrow"), (WIDE, "wide")):
+            self.page.resize(*size)
+            self.page.run("scrollTo(0, 0)")
+            for dark in (True, False):
+                self.page.colours(dark)
+                self.page.frames()
+                self.assertEqual(self.page.run(CLIPPED.replace("screen.width", str(size[0]))), [], screen)
+                self.assertGreaterEqual(self.page.run(CONTRAST), 4.5)
+                if folder := os.environ.get("COTERIE_SCREENSHOTS_TO"):
+                    self.page.screenshot(f"{folder}/{self.screenshot_prefix}{name}-{screen}-{'dark' if dark else 'light'}.png", whole=True)
+
+
+class Console(PageTest):
     def becomes(self, script, expected):
         try:
             wait_until(lambda: self.page.run(script) == expected, "the page", step_s=0.1)
@@ -87,18 +107,6 @@ class Console(ClusterTest):
 
     def zoned(self, zones, flags=(), shards=0):
         return self.cluster(len(zones), ["--fsync", "never", *flags], shards=shards, zones=zones)
-
-    def look(self, name):
-        """On each screen and in each scheme, everything fits and can be read."""
-        for size, screen in ((NARROW, "narrow"), (WIDE, "wide")):
-            self.page.resize(*size)
-            for dark in (True, False):
-                self.page.colours(dark)
-                self.page.frames()
-                self.assertEqual(self.page.run(CLIPPED.replace("screen.width", str(size[0]))), [], screen)
-                self.assertGreaterEqual(self.page.run(CONTRAST), 4.5)
-                if folder := os.environ.get("COTERIE_SCREENSHOTS_TO"):
-                    self.page.screenshot(f"{folder}/{name}-{screen}-{'dark' if dark else 'light'}.png", whole=True)
 
     def test_the_groups_of_a_sharded_cluster(self):
         cluster = self.cluster(3, ["--fsync", "never"])
@@ -349,8 +357,7 @@ class Console(ClusterTest):
         wait_until(lambda: self.page.run("document.getElementById('verdict').className") == "good", "the banner to be green", step_s=0.1)
 
         for node in cluster.nodes[1:]:
-            node.kill()
-            node.start("--requirepass", "secret", f"--audit-log={cluster.directory}/audit{node.number}")
+            node.restart("--requirepass", "secret", f"--audit-log={cluster.directory}/audit{node.number}")
         self.shows("#headline", "Node 1 is less protected than other nodes: it lacks a password and an audit log")
         self.shows("#protection", "Protection of node 1: lacks password, audit log. Protection of nodes 2 and 3: password, audit log.")
         self.look("unprotected")
@@ -386,12 +393,3 @@ class Console(ClusterTest):
         self.assertNotIn("private-key", self.text("body"))
         admin.execute_command("ACL SETUSER watcher -coterie|status")
         self.shows("#verdict", "status 403: this user has no permission for COTERIE STATUS")
-
-
-if __name__ == "__main__":
-    if not shutil.which("chromium"):
-        print("chromium is not installed")
-        sys.exit(77)
-    with Browser() as Console.browser:
-        passed = unittest.main(verbosity=2, exit=False).result.wasSuccessful()
-    sys.exit(0 if passed else 1)

@@ -4,24 +4,16 @@ Screenshots go to the folder that COTERIE_SCREENSHOTS_TO names.
 """
 
 import json
-import os
-import pathlib
-import shutil
-import sys
-import unittest
 
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / "e2e"), str(TESTS / "picture")]
-from browser import Browser  # noqa: E402
-from harness import ClusterTest, wait_until  # noqa: E402
-from key_browsing import LOCAL, MARKUP, WITH_LOGIN, set_all, wait_for_users, write_every_type  # noqa: E402
-from test_console import CLIPPED, CONTRAST, NARROW, WIDE  # noqa: E402
+from harness import wait_until
+from key_browsing import LOCAL, MARKUP, WITH_LOGIN, set_all, wait_for_users, write_every_type
+from test_console import WIDE, PageTest
 
 TREE = "[...document.querySelectorAll('#root .row')].map(row => [...row.children].map(cell => cell.textContent))"
 
 
-class Keys(ClusterTest):
-    browser = None
+class Keys(PageTest):
+    screenshot_prefix = "keys-"
 
     def start(self, flags=LOCAL):
         self.node = wait_for_users(self.cluster(1, ["--fsync", "never", *flags])[1])
@@ -33,12 +25,6 @@ class Keys(ClusterTest):
 
     def text(self, selector):
         return self.page.run(f"[...document.querySelectorAll({json.dumps(selector)})].filter(one => one.checkVisibility()).map(one => one.textContent).join()")
-
-    def shows(self, selector, text):
-        try:
-            wait_until(lambda: text in self.text(selector), f"{selector} to show {text!r}", step_s=0.05)
-        except AssertionError as failure:
-            self.fail(f"{failure}. It shows {self.text(selector)[:2000]!r}")
 
     def scanned(self, total):
         """Returns the name, the keys or type, and the memory of each row."""
@@ -67,19 +53,6 @@ class Keys(ClusterTest):
         self.page.call("Fetch.continueRequest", requestId=request_of("Fetch.requestPaused"))
         self.page.call("Fetch.continueWithAuth", requestId=request_of("Fetch.authRequired"), authChallengeResponse=response)
         self.browser.events.clear()
-
-    def look(self, name):
-        """On each screen and in each scheme, everything fits and can be read."""
-        for size, screen in ((NARROW, "narrow"), (WIDE, "wide")):
-            self.page.resize(*size)
-            self.page.run("scrollTo(0, 0)")
-            for dark in (True, False):
-                self.page.colours(dark)
-                self.page.frames()
-                self.assertEqual(self.page.run(CLIPPED.replace("screen.width", str(size[0]))), [], screen)
-                self.assertGreaterEqual(self.page.run(CONTRAST), 4.5)
-                if folder := os.environ.get("COTERIE_SCREENSHOTS_TO"):
-                    self.page.screenshot(f"{folder}/keys-{name}-{screen}-{'dark' if dark else 'light'}.png", whole=True)
 
     def test_it_says_how_to_turn_it_on(self):
         self.start([]).set("private", 1)
@@ -204,12 +177,3 @@ class Keys(ClusterTest):
         cluster[2].kill()
         self.click("Refresh")
         self.shows("#verdict", "The node does not answer")
-
-
-if __name__ == "__main__":
-    if not shutil.which("chromium"):
-        print("chromium is not installed")
-        sys.exit(77)
-    with Browser() as Keys.browser:
-        passed = unittest.main(verbosity=2, exit=False).result.wasSuccessful()
-    sys.exit(0 if passed else 1)

@@ -1,24 +1,13 @@
 """The page of the work in Chromium, served by real nodes: healthy and stuck work, a sharded cluster that loses nodes, and who sees which names."""
 
-import shutil
-import sys
-import unittest
-
-import test_console
-from test_console import MARKUP, WIDE, Browser, ClusterTest
+from test_console import MARKUP, PageTest
 from work_scene import HOUR_MS, Scene
 
 FAST = ["--fsync", "never"]
 
 
-class Work(ClusterTest):
-    browser = None
-    text, shows, look = test_console.Console.text, test_console.Console.shows, test_console.Console.look
-
-    def open(self, node, login="", path="/console/work"):
-        self.page = self.browser.page(f"http://{login}127.0.0.1:{node.http_port}{path}", *WIDE)
-        self.addCleanup(self.page.close)
-        self.shows("#which", f"node {node.number}")
+class Work(PageTest):
+    path = "/console/work"
 
     def rows(self, section):
         return self.page.run(f"[...document.querySelectorAll('#{section} tbody tr')].map(row => [...row.cells].map(cell => cell.textContent))")
@@ -109,12 +98,3 @@ class Work(ClusterTest):
         self.open(node, "reader:secret@")
         self.shows("#elections .note", "And 103 more")
         self.assertEqual(([row[0] for row in self.rows("elections")], self.rows("locks")), (["office-7"], []))
-
-
-if __name__ == "__main__":
-    if not shutil.which("chromium"):
-        print("chromium is not installed")
-        sys.exit(77)
-    with Browser() as Work.browser:
-        passed = unittest.main(verbosity=2, exit=False).result.wasSuccessful()
-    sys.exit(0 if passed else 1)

@@ -5,7 +5,7 @@ import itertools
 import os
 import subprocess
 
-from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, run_program, wait_until
 from postgres import Postgres
 
 _numbers = itertools.count()
@@ -42,10 +42,8 @@ class PipeTest(ClusterTest):
 
     def pipe(self, table, *flags, to=None, code=0):
         """Runs a pipe to its end, and returns all that it has printed."""
-        done = subprocess.run(self._command(table, flags, to), cwd=self.folder, env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, timeout=LONG_PATIENCE_S, check=False)
-        self.assertEqual(done.returncode, code, done.stdout)
-        return done.stdout
+        return run_program(*self._command(table, flags, to), cwd=self.folder, env=ENVIRONMENT, stderr=subprocess.STDOUT, timeout=LONG_PATIENCE_S,
+                           code=code).stdout
 
     def start_pipe(self, table, *flags, to=None):
         return self.spawn(*self._command(table, flags, to), cwd=self.folder, env=ENVIRONMENT, log=self.folder / "pipes.log")

@@ -42,8 +42,7 @@ class FeedTest(ClusterTest):
                 goal = len(seen) + 20
                 wait_until(lambda: read_some() >= goal, "more changes")
                 leader = cluster.leader()
-                leader.kill()
-                leader.start()
+                leader.restart()
                 cluster.wait_ready()
         wait_until(lambda: read_some() == int(on_any_node("GET", "n") or -1), "the last change")
         self.assertEqual(seen, list(range(1, len(seen) + 1)))

@@ -12,7 +12,7 @@ import subprocess
 import tarfile
 from pathlib import Path
 
-from harness import BINARY
+from harness import coterie
 from pipe_postgres import ENVIRONMENT, LONG_PATIENCE_S, PipeTest
 from postgres import PROGRAMS, skip_without_postgres
 
@@ -22,10 +22,8 @@ RELEASED = Path(__file__).parents[1] / "released/8722409/file_pipes.tar.xz"  # i
 class CellTest(PipeTest):
     def run_pipe(self, *flags, code=0, given=b"", **variables):
         """Returns its messages."""
-        done = subprocess.run([BINARY, "pipe", *flags], cwd=self.folder, env=ENVIRONMENT | variables, input=given, capture_output=True,
-                              timeout=LONG_PATIENCE_S, check=False)
-        self.assertEqual(done.returncode, code, done.stderr)
-        return done.stderr.decode()
+        return coterie("pipe", *flags, cwd=self.folder, env=ENVIRONMENT | variables, input=given, text=False, timeout=LONG_PATIENCE_S,
+                       code=code).stderr.decode()
 
     def text(self, out="out"):
         return "".join(part.read_bytes().decode() for part in sorted((self.folder / out).glob("part-*")))

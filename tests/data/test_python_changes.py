@@ -193,8 +193,7 @@ class Failures(FramesTest):
 
         def lose_copy(node):
             node.client().execute_command("SAVE")  # or it would rebuild the view from the log
-            node.kill()
-            cluster.wait_ready([node.start()])
+            cluster.wait_ready([node.restart()])
             wait_until(node.client().dbsize, "the node to serve reads")
             with self.assertRaisesRegex(Exception, "VIEWLOST"):
                 node.client().execute_command("VIEW", "SCAN", view.id, 0)

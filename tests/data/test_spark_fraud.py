@@ -1,14 +1,12 @@
 """The fraud example raises the alerts of a plain computation, although it is killed on the way."""
 
 import collections
-import contextlib
 import os
-import signal
 import subprocess
 import sys
 
 from frames_support import ROOT, SPARK_ENVIRONMENT, FramesTest, need, shared_node, temporary_folder
-from harness import wait_until
+from harness import kill_group, wait_until
 
 need("pyspark")
 sys.path.append(str(ROOT / "examples/spark"))
@@ -38,15 +36,8 @@ class Fraud(FramesTest):
         environment = {**os.environ, **SPARK_ENVIRONMENT, "SPARK_LOCAL_DIRS": str(self.folder), "JAVA_TOOL_OPTIONS": f"-Djava.io.tmpdir={self.folder}"}
         with open(self.folder / "output", "ab") as output:
             process = subprocess.Popen([*command, *words], cwd=self.folder, env=environment, stdout=output, stderr=output, start_new_session=True)
-        self.addCleanup(self.kill, process)
+        self.addCleanup(kill_group, process)
         return process
-
-    def kill(self, process):
-        """The driver and its JVM at once."""
-        if process.returncode is None:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
-            process.wait()
 
     def alerts(self):
         return {record.key: (int(record.value["payments"]), int(record.value["cents"])) for record in self.view("alert:", self.connect(decode_responses=True))}
@@ -62,7 +53,7 @@ class Fraud(FramesTest):
         first = self.start("--generate", str(2 * BATCH))
         wait_until(lambda: self.client.keys("alert:*") or first.poll() is not None, "the first alerts", PATIENCE_S)
         self.assertIsNone(first.poll(), (self.folder / "output").read_text())
-        self.kill(first)
+        kill_group(first)
         self.assertLess(self.alerts().items(), expected.items())
 
         self.client.pipeline([("XADD", "payments", "*", *(word for field in payment.items() for word in field)) for payment in payments[2 * BATCH:]])

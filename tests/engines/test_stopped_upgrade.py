@@ -26,7 +26,7 @@ class StoppedUpgrade(ClusterTest):
             self.assertEqual(cluster[1].terminate(), 0)
             cluster.binary = BINARY
             cluster[1].start()
-            wait_until(lambda: "stop all nodes" in cluster[1].log_text(), "the old nodes to be refused")
+            cluster[1].wait_logged("stop all nodes")
             self.assertEqual(cluster[1].terminate(), 0)
             cluster.binary = old
             cluster.wait_ready([cluster[1].start()]).wait_settled()

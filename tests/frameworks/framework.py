@@ -4,14 +4,13 @@ The work itself kills it, from a job or a loop, so that commands are under way a
 PORT and OTHER_PORT (the two followers), LEADER_PORT and LEADER_PID.
 """
 
-import contextlib
 import os
 import pathlib
 import signal
 import subprocess
 import sys
 
-from harness import ClusterTest, wait_until
+from harness import ClusterTest, kill_group, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -47,7 +46,7 @@ class FrameworkTest(ClusterTest):
 
     def end_programs(self):
         for process in self.programs:
-            self.kill(process)
+            kill_group(process)
         if self._failed():
             sys.stderr.write(f"--- programs\n{self.output.read_text(errors='replace')[-6000:]}\n")
 
@@ -65,13 +64,6 @@ class FrameworkTest(ClusterTest):
             process = subprocess.Popen(command, cwd=HERE, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
         self.programs.append(process)
         return process
-
-    def kill(self, process):
-        """kill -9, with its children."""
-        if process.returncode is None:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
-            process.wait()
 
     def check(self, *command):
         """Runs a program that makes its own assertions."""

@@ -10,7 +10,7 @@ from celery import Celery, chord
 
 import jobs
 from framework import FrameworkTest, kill_leader
-from harness import wait_until
+from harness import kill_group, wait_until
 
 
 def make_app(visibility_timeout_s=3600):
@@ -48,7 +48,7 @@ class CeleryTest(FrameworkTest):
         result = make_app().tasks["hang_the_first_time"].delay()
         wait_until(lambda: self.redis.get("attempts"), "the task to start", patience_s=90)
         started = time.monotonic()
-        self.kill(first)
+        kill_group(first)
         kill_leader()
         # A worker looks for such tasks when it starts, and then only every 100 s.
         broker = self.node.client(db=1)

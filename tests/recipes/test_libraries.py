@@ -2,19 +2,16 @@
 
 import json
 import re
-import subprocess
 
 import base
 import coterie
 from coterie.objects import library
-from harness import BINARY, PATIENCE_S, ROOT, in_threads, serve_tls
+from harness import BINARY, PATIENCE_S, ROOT, in_threads, run_program, serve_tls
 
 
 class Libraries(base.RecipeTest):
     def run_to(self, code, *words):
-        done = subprocess.run([BINARY, *map(str, words)], capture_output=True, stdin=subprocess.DEVNULL, timeout=PATIENCE_S, check=False)
-        self.assertEqual(done.returncode, code, (words, done.stderr))
-        return done
+        return run_program(BINARY, *words, text=False, code=code)
 
     def states(self, *words):
         listed = json.loads(self.run_to(0, "recipes", *words, "--url", self.node.url(), "--json").stdout)

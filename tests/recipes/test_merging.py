@@ -91,8 +91,7 @@ class Partitions(MergingTest):
         self.cut(3)
         cart.add("milk")
         cart.add("tea")
-        cluster[3].kill()
-        cluster[3].start()
+        cluster[3].restart()
         self.assertTrue(cart.remove("milk"))
         self.site(cluster[3])[0].add("bread")
         self.assertEqual(cart.members(), {"tea"})
@@ -108,8 +107,7 @@ class Partitions(MergingTest):
         value.write("first", {})
         self.settle(value)
         self.cut(3)
-        cluster[3].kill()
-        cluster[3].start()  # with the data of its snapshot, until it reaches a majority
+        cluster[3].restart()  # with the data of its snapshot, until it reaches a majority
         value.write("second", {})
         versions = value.read()
         self.assertEqual(versions.values, ["second"])

@@ -1,16 +1,12 @@
 """Every version opens what earlier ones have stored from feature level 7 on: a compressed snapshot, a backlog of EVENTUAL, a changed list of
-members and a backup, each in the clear and encrypted. They are in the files operated.tar.xz in the folders beside this one.
-`tests/run tests/released/test_operated.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+members and a backup, each in the clear and encrypted. They are in the files operated.tar.xz in the folders beside this one."""
 
 import contextlib
 import json
-import pathlib
-import sys
-import tarfile
 
 import harness
+from archives import ArchiveTest, make_if_asked
 
-HERE = pathlib.Path(__file__).resolve().parent
 FORMS = ("clear", "encrypted")
 LINES = "".join(f"line {i} of a document\n" for i in range(100))
 DOCUMENT = LINES.ljust(200_000, "\0") + LINES  # several compressed blocks, from a short log
@@ -59,26 +55,19 @@ def fill(cluster, form):
     assert max(node.data.glob("*.snap")).stat().st_size * 10 < len(DOCUMENT), "the snapshot is not compressed"
 
 
-def make(folder):
-    folder.mkdir(exist_ok=True)
-    with tarfile.open(folder / "operated.tar.xz", "w:xz") as archive:
-        for form in FORMS:
-            with contextlib.closing(harness.Cluster(1)) as cluster:
-                fill(cluster, form)
-                archive.add(cluster[1].data, f"{form}/data")
-                archive.add(cluster.directory / "backup", f"{form}/backup")
+def make(archive):
+    for form in FORMS:
+        with contextlib.closing(harness.Cluster(1)) as cluster:
+            fill(cluster, form)
+            archive.add(cluster[1].data, f"{form}/data")
+            archive.add(cluster.directory / "backup", f"{form}/backup")
 
 
-class Operated(harness.ClusterTest):
+class Operated(ArchiveTest):
     def each(self, check):
-        archives = sorted(HERE.glob("*/operated.tar.xz"))
-        self.assertTrue(archives)
-        for path in archives:
+        for path in self.archives("operated"):
             for form in FORMS:
-                with self.subTest(f"{path.parent.name}, {form}"):
-                    cluster = self.cluster(1, start=False)
-                    with tarfile.open(path) as archive:
-                        archive.extractall(cluster.directory)
+                with self.unpacked(path, form=form) as cluster:
                     check(cluster, form)
 
     def check_directory(self, cluster, form):
@@ -109,6 +98,4 @@ class Operated(harness.ClusterTest):
         self.each(self.check_backup)
 
 
-if __name__ == "__main__":
-    if sys.argv[1:2] == ["--make"]:
-        sys.exit(make(pathlib.Path(sys.argv[2])))
+make_if_asked("operated", make)

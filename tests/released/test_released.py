@@ -48,8 +48,7 @@ class Released(unittest.TestCase):
                 self.assertRaises(harness.redis.WatchError, watcher.execute)
             # And again from what this version has made of them.
             client.save()
-            cluster[1].kill()
-            cluster.start()
+            cluster.restart()
             self.check_newer_types(cluster[1], recorded)
             for name, got, want in make.expected(client):
                 self.assertEqual(got, want, name)

@@ -1,17 +1,13 @@
 """Every version opens the encrypted data of earlier ones, with their users, limits and quotas: the files secured.tar.xz in the folders beside
-this one. `tests/run tests/released/test_secured.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+this one."""
 
 import contextlib
-import pathlib
-import sys
-import tarfile
-import unittest
 
 import redis
 
 import harness
+from archives import ArchiveTest, make_if_asked
 
-HERE = pathlib.Path(__file__).resolve().parent
 NAMES = ("in_snapshot", "in_log")
 
 
@@ -27,7 +23,7 @@ def log_in(node, name):
     return redis.Redis(port=node.resp_port, username=name, password="password-of-" + name, socket_timeout=60)
 
 
-def make(folder):
+def make(archive):
     with contextlib.closing(harness.Cluster(1)) as cluster:
         node = start(cluster)
         admin = node.client()
@@ -39,20 +35,13 @@ def make(folder):
             if name == NAMES[0]:
                 admin.save()
         node.kill()
-        folder.mkdir(exist_ok=True)
-        with tarfile.open(folder / "secured.tar.xz", "w:xz") as archive:
-            archive.add(node.data, "data")
+        archive.add(node.data, "data")
 
 
-class Secured(unittest.TestCase):
+class Secured(ArchiveTest):
     def test_the_data_and_the_rules_are_all_there(self):
-        archives = sorted(HERE.glob("*/secured.tar.xz"))
-        self.assertTrue(archives)
-        for path in archives:
-            with self.subTest(path.parent.name), contextlib.closing(harness.Cluster(1)) as cluster:
-                with tarfile.open(path) as archive:
-                    archive.extractall(cluster.directory)
-                (cluster.directory / "data").rename(cluster[1].data)
+        for path in self.archives("secured"):
+            with self.unpacked(path, data="data") as cluster:
                 node = start(cluster)
                 for name in NAMES:
                     user = log_in(node, name)
@@ -63,6 +52,4 @@ class Secured(unittest.TestCase):
                     self.assertRegex(str(node.client().execute_command("COTERIE", "LIMITS")), name + ".*127.0.0.1")
 
 
-if __name__ == "__main__":
-    if sys.argv[1:2] == ["--make"]:
-        sys.exit(make(pathlib.Path(sys.argv[2])))
+make_if_asked("secured", make)

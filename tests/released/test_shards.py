@@ -1,15 +1,11 @@
 """Every version opens what earlier ones have stored from feature level 9 on: a sharded node that was killed in the middle of a move, and its
-backup. They are in the files sharded.tar.xz in the folders beside this one.
-`tests/run tests/released/test_shards.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+backup. They are in the files sharded.tar.xz in the folders beside this one."""
 
 import contextlib
-import pathlib
-import sys
-import tarfile
 
 import harness
+from archives import ArchiveTest, make_if_asked
 
-HERE = pathlib.Path(__file__).resolve().parent
 KEYS = {f"key:{i}": f"value {i} " * 20 for i in range(1000)}
 LIBRARY = "#!lua name=stored\nredis.register_function('answer', function() return 42 end)"
 
@@ -48,23 +44,17 @@ def fill(cluster):
     node.kill()
 
 
-def make(folder):
-    folder.mkdir(exist_ok=True)
-    with tarfile.open(folder / "sharded.tar.xz", "w:xz") as archive, contextlib.closing(harness.Cluster(1, shards=2)) as cluster:
+def make(archive):
+    with contextlib.closing(harness.Cluster(1, shards=2)) as cluster:
         fill(cluster)
         archive.add(cluster[1].data, "stored/data")
         archive.add(cluster.directory / "backup", "stored/backup")
 
 
-class Shards(harness.ClusterTest):
+class Shards(ArchiveTest):
     def each(self, check):
-        archives = sorted(HERE.glob("*/sharded.tar.xz"))
-        self.assertTrue(archives)
-        for path in archives:
-            with self.subTest(path.parent.name):
-                cluster = self.cluster(1, start=False)
-                with tarfile.open(path) as archive:
-                    archive.extractall(cluster.directory)
+        for path in self.archives("sharded"):
+            with self.unpacked(path) as cluster:
                 check(cluster)
 
     def check_data(self, node):
@@ -103,6 +93,4 @@ class Shards(harness.ClusterTest):
         self.each(lambda cluster: self.check_backup(cluster, "--nodes", "1"))
 
 
-if __name__ == "__main__":
-    if sys.argv[1:2] == ["--make"]:
-        sys.exit(make(pathlib.Path(sys.argv[2])))
+make_if_asked("sharded", make)

@@ -1,17 +1,13 @@
 """Every version opens the value files, blocks, increments and indexes that earlier ones have written, with and without encryption and tiering.
-They are in the files tiered.tar.xz in the folders beside this one.
-`tests/run tests/released/test_tiered.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+They are in the files tiered.tar.xz in the folders beside this one."""
 
 import contextlib
 import itertools
-import pathlib
 import struct
-import sys
-import tarfile
 
 import harness
+from archives import ArchiveTest, make_if_asked
 
-HERE = pathlib.Path(__file__).resolve().parent
 ALL_COLD = ["--tiering", "yes", "--tiering-cache", "0"]
 KINDS = ("plain", "encrypted")
 ITEMS = [f"item {number:03} " * 5 for number in range(100)]
@@ -70,18 +66,16 @@ def fill(client, kind):
         client.lset("long list", 1500, "in the log")
 
 
-def make(folder):
-    folder.mkdir(exist_ok=True)
-    with tarfile.open(folder / "tiered.tar.xz", "w:xz") as archive:
-        for kind in KINDS:
-            with contextlib.closing(harness.Cluster(1, ALL_COLD)) as cluster:
-                cluster[1].flags = key_flags(cluster, kind)
-                fill(cluster.start()[1].client(), kind)
-                cluster[1].kill()
-                archive.add(cluster[1].data, kind)
+def make(archive):
+    for kind in KINDS:
+        with contextlib.closing(harness.Cluster(1, ALL_COLD)) as cluster:
+            cluster[1].flags = key_flags(cluster, kind)
+            fill(cluster.start()[1].client(), kind)
+            cluster[1].kill()
+            archive.add(cluster[1].data, kind)
 
 
-class Tiered(harness.ClusterTest):
+class Tiered(ArchiveTest):
     def expect_all(self, client):
         self.assertEqual(client.mget("string", "twin", "deleted"), [TEXT, TEXT + "in the log", None])
         self.assertEqual(client.lrange("list", 0, -1), ITEMS)
@@ -105,13 +99,8 @@ class Tiered(harness.ClusterTest):
         self.assertEqual(client.execute_command("FT.SEARCH passages w1 LIMIT 0 0"), [sum("w1" in text.split() for text in PASSAGES[1:])])
 
     def test_the_data_are_all_there(self):
-        archives = sorted(HERE.glob("*/tiered.tar.xz"))
-        self.assertTrue(archives)
-        for path, kind, flags in itertools.product(archives, KINDS, (ALL_COLD, [])):
-            with self.subTest(path.parent.name, kind=kind, flags=flags), tarfile.open(path) as archive:
-                cluster = self.cluster(1, flags, start=False)
-                archive.extractall(cluster.directory)
-                (cluster.directory / kind).rename(cluster[1].data)
+        for path, kind, flags in itertools.product(self.archives("tiered"), KINDS, (ALL_COLD, [])):
+            with self.unpacked(path, flags=flags, data=kind) as cluster:
                 self.assertTrue(list(cluster[1].data.glob("*.values")))
                 has_increment = path.parent.name != "d196dca"
                 self.assertEqual(len(list(cluster[1].data.glob("*.snap"))), 1 + has_increment)
@@ -128,6 +117,4 @@ class Tiered(harness.ClusterTest):
                     cluster[1].kill()
 
 
-if __name__ == "__main__":
-    if sys.argv[1:2] == ["--make"]:
-        sys.exit(make(pathlib.Path(sys.argv[2])))
+make_if_asked("tiered", make)

@@ -1,14 +1,10 @@
-"""Every version opens the reused segments and the witness that earlier ones have written, in the files witnessed.tar.xz in the folders beside this one.
-`tests/run tests/released/test_witnessed.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+"""Every version opens the reused segments and the witness that earlier ones have written, in the files witnessed.tar.xz in the folders beside this one."""
 
 import contextlib
-import pathlib
-import sys
-import tarfile
 
 import harness
+from archives import ArchiveTest, make_if_asked
 
-HERE = pathlib.Path(__file__).resolve().parent
 LARGE = "x" * 1_000_000
 
 
@@ -20,10 +16,8 @@ def writes_to_reused_segment(node):
     return [version(path) for path in sorted(node.data.glob("*.log"))[-2:]] == [3, 3]
 
 
-def make(folder):
-    folder.mkdir(exist_ok=True)
-    with contextlib.closing(harness.Cluster(3)) as cluster, tarfile.open(folder / "witnessed.tar.xz", "w:xz") as archive:
-        cluster[3].flags = ["--witness"]
+def make(archive):
+    with contextlib.closing(harness.Cluster(3, witness=3)) as cluster:
         client = cluster.start()[1].client()
         while not all(map(writes_to_reused_segment, cluster.nodes)):
             client.set("large", LARGE)
@@ -38,20 +32,14 @@ def make(folder):
             archive.add(node.data, node.data.name)
 
 
-class Witnessed(harness.ClusterTest):
+class Witnessed(ArchiveTest):
     def test_the_data_are_all_there(self):
-        archives = sorted(HERE.glob("*/witnessed.tar.xz"))
-        self.assertTrue(archives)
-        for path in archives:
-            with self.subTest(path.parent.name), tarfile.open(path) as archive:
-                cluster = self.cluster(3, start=False)
-                archive.extractall(cluster.directory)
+        for path in self.archives("witnessed"):
+            with self.unpacked(path, 3) as cluster:
                 self.assertTrue(writes_to_reused_segment(cluster[2]) and writes_to_reused_segment(cluster[3]))
                 cluster[3].flags = ["--witness"]
                 cluster.wait_ready([cluster[2].start(), cluster[3].start()])
                 self.assertEqual(cluster[2].client().mget("large", "early", "late"), [LARGE, "on all nodes", "only on the witness"])
 
 
-if __name__ == "__main__":
-    if sys.argv[1:2] == ["--make"]:
-        sys.exit(make(pathlib.Path(sys.argv[2])))
+make_if_asked("witnessed", make)

@@ -132,8 +132,7 @@ class Backups(ClusterTest):
     def test_a_restored_node_is_joined_and_its_backup_outlives_its_removal(self):
         self.begin()
         self.back_up()
-        new = self.cluster(1, start=False)
-        new[1].flags = ["--peer-listen", new[1].peer_address()]
+        new = self.cluster(1, start=False, joinable=True)
         self.coterie("restore", "--from", self.place, "--data", new[1].data)
         new.start()
         self.place = self.folder / "second"

@@ -59,7 +59,7 @@ class Restore(ClusterTest):
         put_back(restored, backup)
         restored.start()
         witness.start()
-        wait_until(lambda: "its data are kept" in restored.log_text(), "the old copy to be given up")
+        restored.wait_logged("its data are kept")
         self.assertIn("went back in time", restored.log_text())
         keeper.start()
         cluster.wait_ready()

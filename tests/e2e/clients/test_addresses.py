@@ -34,4 +34,4 @@ class Addresses(ClusterTest):
         # The resolver reads 127.1 as 127.0.0.1. To the node it is a name, and no /etc/hosts has to be changed.
         node.cluster.flags = ["--insecure-network", "--cluster", f"1=127.1:{node.peer_port}"]
         node.start().wait_ready()
-        wait_until(lambda: "the name '127.1' stands for a loopback address" in node.log_text(), "a warning")
+        node.wait_logged("the name '127.1' stands for a loopback address")

@@ -29,7 +29,7 @@ class Listeners(ClusterTest):
 
         wait_until(lambda: compacted(leader) and compacted(follower), "the message to leave the logs", step_s=0.1)
         behind.resume()
-        wait_until(lambda: "is installed" in behind.log_text(), "a snapshot from the leader")
+        behind.wait_logged("is installed")
         self.assertEqual(other.ask("GET", "filler"), "")
         self.assertEqual(other.ask("PING"), "+PONG")
         leader.client().pipeline().publish("news", "later").execute_command("SPUBLISH", "news", "later").set("later", 1).execute()

@@ -7,16 +7,8 @@ import subprocess
 import unittest
 from pathlib import Path
 
+from checksum import crc32c
 from harness import BINARY, PATIENCE_S, ClusterTest, coterie, free_ports, long_test, wait_until
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = (crc >> 1) ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 def with_format(identity, version):
@@ -93,8 +85,7 @@ class BadInput(ClusterTest):
         self.assertTrue(cluster[2].ready())
         self.assertEqual(cluster[2].client().incr("x"), 2)
         # The one that was first keeps its id, also through a restart.
-        cluster[2].kill()
-        cluster[2].start()
+        cluster[2].restart()
         cluster.wait_ready()
         self.assertEqual(cluster[2].client().get("x"), "2")
 

@@ -4,7 +4,6 @@ import json
 import os
 import signal
 import subprocess
-import tempfile
 
 import redis
 
@@ -14,33 +13,19 @@ from harness import BINARY, PATIENCE_S, ClusterTest, coterie, free_ports_for_up,
 class CommandLine(ClusterTest):
     def start_up(self, *more):
         port = free_ports_for_up()
-        data = tempfile.mkdtemp(prefix="coterie-e2e-")
-        log = open(os.path.join(data, "up.out"), "wb")
-        process = subprocess.Popen([BINARY, "up", "--port", str(port), "--data", os.path.join(data, "d"), *more],
-                                   stdout=log, stderr=log, stdin=subprocess.DEVNULL)
-
-        def end():
-            if process.poll() is None:
-                process.send_signal(signal.SIGTERM)
-                try:
-                    process.wait(timeout=PATIENCE_S)
-                except subprocess.TimeoutExpired:
-                    process.kill()
-                    process.wait()
-            log.close()
-            subprocess.run(["rm", "-rf", data], check=True)
-
-        self.addCleanup(end)
+        log, data = self.folder / "up.out", str(self.folder / "d")
+        process = self.spawn(BINARY, "up", "--port", port, "--data", data, *more, stdin=subprocess.DEVNULL, log=log)
+        self.addCleanup(process.wait, PATIENCE_S)
+        self.addCleanup(process.terminate)  # so that it stops its nodes
 
         def ready():
-            with open(log.name) as said:
-                lines = said.read().splitlines()
+            lines = log.read_text().splitlines()
             if process.poll() is not None:
                 raise AssertionError("\n".join(lines))
             return "ready" in lines
 
         wait_until(ready, "up to say ready")
-        return process, port, os.path.join(data, "d")
+        return process, port, data
 
     def status(self, port):
         """The exit code and what was said; None when the node at that port does not answer."""

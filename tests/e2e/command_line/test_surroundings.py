@@ -49,7 +49,7 @@ class Surroundings(ClusterTest):
         cluster.flags = ["--cluster", f"1=127.0.0.1:{node.peer_port},2={UNKNOWN_NAME}:7579,3={UNKNOWN_NAME}:7580"]
         node.start()
         wait_until(lambda: node.client().ping(), "the node to answer")
-        wait_until(lambda: "cannot resolve its name" in node.log_text(), "the peers to be looked for")
+        node.wait_logged("cannot resolve its name")
         self.assertEqual(node.terminate(), 0)
 
     def test_closed_streams_do_not_lead_into_the_data(self):

@@ -171,7 +171,7 @@ class CompressedSnapshots(ClusterTest):
 
         self.assertLess(saved_bytes(leader) * 5, saved_bytes(plain))
         late.start()
-        wait_until(lambda: "is installed" in late.log_text(), "a snapshot to be transferred")
+        late.wait_logged("is installed")
         cluster.wait_ready().wait_same_state()
         cluster.kill_all()
         coterie("recover", "--data", leader.data, "--accept-loss", code=0)

@@ -157,7 +157,7 @@ class AnyServer:
         follower = self.follower(node, "--rename-command", "FLUSHDB", "")
         self.catch_up(node)
         run(node.client(), "FLUSHDB")
-        wait_until(lambda: "it has refused a command" in node.log_text(), "the node to notice")
+        node.wait_logged("it has refused a command")
         self.catch_up(node)
         self.assertEqual(run(follower.client, "DBSIZE"), [0])
 
@@ -185,7 +185,7 @@ class Redis7(AnyServer, FollowerTest):
         for _ in range(30):
             self.catch_up(node)
         run(ours, "ACL SETUSER fallback resetkeys ~k", "SET secret v")
-        wait_until(lambda: "closed: NOPERM" in node.log_text(), "the follower to be closed")
+        node.wait_logged("closed: NOPERM")
         self.assertEqual(run(follower.client, "KEYS *"), [[b"k"]])
         wait_until(lambda: "resetkeys" in audit.read_text(), "the audit log")
         self.assertIn("psync", audit.read_text())

@@ -119,8 +119,7 @@ class Following(StandbyTest):
         self.standby("status", "--max-lag", "100ms", code=1)
 
         self.west[1].client().save()
-        self.west[1].kill()
-        self.west.start()
+        self.west.restart()
         with self.assertRaises(redis.ReadOnlyError):
             self.west[1].client().set("k", "v")
         self.assertIn("nothing was changed", self.standby("promote", code=1))

@@ -13,7 +13,7 @@ from .etcd_cluster import EtcdCluster
 from .forwarder import Forwarder, ReplyDroppingProxy, forward_peers
 from .node import Node, resident_bytes
 from .ports import free_ports, free_ports_for_up
-from .programs import coterie, environment_with_coterie, run_program
+from .programs import coterie, environment_with_coterie, kill_group, run_program
 from .redis_server import RedisServer
 from .resp import Wire, as_dict, bulk, encode, fencing_token
 from .settings import BINARY, CLOCK_SHIM, EXIT_REMOVED, LONGER_THAN_SILENCE_S, MIB, PATIENCE_S, ROOT, SANITIZER, SHIM, TOLERANT

@@ -21,8 +21,10 @@ ssl.SSLContext.load_default_certs = lambda *_: None
 
 
 class Cluster:
-    def __init__(self, count: int = 3, flags: Iterable[str] = (), shards: int = 0, *, started_by=(), environment=None, zones=(), witness=0) -> None:
-        """`started_by` and `environment` are for each of the first nodes. `zones` has one for each, and `witness` is the number of one."""
+    def __init__(self, count: int = 3, flags: Iterable[str] = (), shards: int = 0, *, started_by=(), environment=None, zones=(), witness=0,
+                 joinable=False) -> None:
+        """`started_by` and `environment` are for each of the first nodes. `zones` has one for each, and `witness` is the number of one.
+        A single node must be `joinable` if others are to join it: its default port for peers may be taken."""
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="coterie-e2e-"))
         self.binary = ""  # another program than BINARY
         self.flags = list(flags)
@@ -34,6 +36,7 @@ class Cluster:
         self.nodes = [Node(self, i + 1) for i in range(count)]
         for node in self.nodes:
             node.started_by, node.environment = list(started_by), dict(environment or {})
+            node.flags = ["--peer-listen", node.peer_address()] if joinable else []
         for node, zone in zip(self.nodes, zones):
             node.flags += ["--zone", zone]
         if witness:
@@ -49,8 +52,7 @@ class Cluster:
         return ",".join(f"{n.number}=127.0.0.1:{n.peer_port}" for n in self.founders())
 
     def new_node(self, read_replica=False, flags=()):
-        """The node with the next number, not started yet. It will join through those that run now. A single node needs the flag
-        --peer-listen to be joined: its default port may be taken."""
+        """The node with the next number, not started yet. It will join through those that run now."""
         node = Node(self, len(self.nodes) + 1)
         node.joins = ",".join(n.url() for n in self.members() if n.alive()) or self[1].url()
         node.read_replica = read_replica
@@ -110,6 +112,11 @@ class Cluster:
     def kill_all(self):
         for node in self.nodes:
             node.kill()
+
+    def restart(self):
+        """Kills all nodes at once, and returns when they are ready again."""
+        self.kill_all()
+        return self.start()
 
     def shard(self, *words, at=None):
         """Runs `coterie shard WORDS`, as member() does."""

@@ -86,6 +86,11 @@ class Node:
         self.process.wait()
         self.process = None
 
+    def restart(self, *more_flags):
+        """kill -9, and start()."""
+        self.kill()
+        return self.start(*more_flags)
+
     def terminate(self):
         """TERM; returns the exit status."""
         self.send(signal.SIGTERM)

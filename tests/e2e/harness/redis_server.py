@@ -24,6 +24,12 @@ class RedisServer:
         with redis.Redis(port=self.port) as client:
             wait_until(client.ping, "redis-server to answer")
 
+    def restart(self, *more_flags):
+        """kill -9, and a start on the same port and files. It may not answer yet."""
+        self.process.kill()
+        self.process.wait()
+        self.process = subprocess.Popen([*self.process.args, *more_flags], stdout=subprocess.DEVNULL)
+
     def close(self):
         self.process.kill()
         self.process.wait()

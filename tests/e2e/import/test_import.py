@@ -6,7 +6,6 @@ import pathlib
 import random
 import shutil
 import struct
-import subprocess
 import unittest
 
 import redis
@@ -41,7 +40,7 @@ def restart_without_data(server):
     server.process.wait()
     for file in pathlib.Path(server.directory).iterdir():
         file.unlink()
-    server.process = subprocess.Popen(server.process.args, stdout=subprocess.DEVNULL)
+    server.restart()
     wait_until(server.client.ping, "redis-server to answer again")
 
 

@@ -20,9 +20,7 @@ HALF_AN_IMPORT = "COTERIE IMPORT BEGIN me source RESTART ALONE", "COTERIE IMPORT
 
 
 def restart(server, *flags):
-    server.process.kill()
-    server.process.wait()
-    server.process = subprocess.Popen([*server.process.args, *flags], stdout=subprocess.DEVNULL)
+    server.restart(*flags)
     wait_until(lambda: run(server.client, "DBSIZE"), "redis-server to answer again")
 
 

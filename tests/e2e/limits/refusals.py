@@ -5,7 +5,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, Cluster
+from harness import PATIENCE_S, Cluster, coterie
 
 KIB, MIB = 1 << 10, 1 << 20
 
@@ -68,7 +68,4 @@ class RefusalTest(unittest.TestCase):
 
     def program(self, *words, code):
         """Runs `coterie WORDS`, and returns all that it has printed."""
-        done = subprocess.run([BINARY, *map(str, words)], cwd=self.cluster.directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S)
-        self.assertEqual(done.returncode, code, done.stdout)
-        return done.stdout
+        return coterie(*words, cwd=self.cluster.directory, stderr=subprocess.STDOUT, code=code).stdout

@@ -128,9 +128,8 @@ class Shards(RefusalTest):
 class Members(ClusterTest):
     @long_test
     def test_members(self):
-        cluster = self.cluster(1, start=False)
-        client = cluster[1].start("--peer-listen", cluster[1].peer_address()).client()
-        cluster.wait_ready()
+        cluster = self.cluster(1, joinable=True)
+        client = cluster[1].client()
         *addresses, last = (f"127.0.0.1:{port}" for port in free_ports(256))
         for number, address in enumerate(addresses, 2):
             wait_until(lambda: client.execute_command("COTERIE MEMBER ADD", number, address, "READREPLICA") in (0, 1), f"a place for node {number}")

@@ -38,7 +38,7 @@ class Limits(ClusterTest):
         self.assertEqual(self.connect(node.peer_port, "127.0.0.2")(), "")
         client = node.client()
         self.assertEqual(client.info("limits")["refused_by_allow_list"], 3)
-        wait_until(lambda: "because of allow-clients" in node.log_text(), "the refusal in the log")
+        node.wait_logged("because of allow-clients")
         with self.assertRaisesRegex(redis.ResponseError, "'127.0.0.300' is not an IP address"):
             client.config_set("allow-clients", "127.0.0.2,127.0.0.300")
         client.config_set("allow-clients", "127.0.0.1 127.0.0.2")
@@ -100,8 +100,7 @@ class Limits(ClusterTest):
         wait_until(lambda: rows(client, "QUOTAS")[0]["used"] == 2000 * size, "an idle cluster to count all keys")
         follower = cluster.followers()[0]
         follower.client().save()
-        follower.kill()
-        follower.start()
+        follower.restart()
         cluster.wait_ready().wait_same_state()
         other = follower.client()
         wait_until(lambda: other.info("limits")["quota_a"] == {"limit": 102400, "used": 2000 * size, "status": "full"}, "the restarted node to show the use")

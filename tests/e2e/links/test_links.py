@@ -28,7 +28,7 @@ class Links(ClusterTest):
         for count, node in enumerate(cluster.nodes, 1):
             client = node.client(socket_timeout=PATIENCE_S)
             self.assertEqual([client.incr(key) for key in "abcdef"], [count] * 6)
-        wait_until(lambda: "go through node 1" in cluster[2].log_text(), "the detour")
+        cluster[2].wait_logged("go through node 1")
         self.assertEqual([member["connected"] for member in cluster[2].status()["members"]], [True, True, False])
         ports[2].refused = ports[3].refused = set()
         wait_until(lambda: all(member["connected"] for member in cluster[2].status()["members"]), "the direct link")

@@ -41,8 +41,7 @@ class Examples(ClusterTest):
             def kill_leader():
                 if next(steps) in (5, 15, 25):
                     leader = cluster.leader()
-                    leader.kill()
-                    leader.start()
+                    leader.restart()
 
             with self.subTest(name):
                 self.assertEqual(importlib.import_module(name).main(addresses, kill_leader), 0)

@@ -8,7 +8,7 @@ import sys
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ROOT, ClusterTest, environment_with_coterie, free_ports_for_up, wait_until
+from harness import BINARY, PATIENCE_S, ROOT, ClusterTest, environment_with_coterie, free_ports_for_up, run_program, wait_until
 
 SHOWN_PORT, SHOWN_FOLDER = 7379, "/tmp/tutorial"
 QUICK_BUILD = "The server is the quick build; `./dev up --full` builds the fully optimized one.\n"  # other builds do not print it
@@ -52,9 +52,7 @@ class Pages(ClusterTest):
 
     def shell(self, command):
         command = self.localized(command).replace("coterie up", f"coterie up --port {self.port}")
-        done = subprocess.run(["bash", "-c", command], cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=2 * PATIENCE_S)
-        self.assertEqual(done.returncode, 0, f"{command}\n{done.stdout}")
+        done = run_program("bash", "-c", command, cwd=self.folder, env=self.environment, stderr=subprocess.STDOUT, code=0)
         return done.stdout.replace(str(self.folder), SHOWN_FOLDER)
 
     def follow(self, page, *expected_commands):

@@ -3,7 +3,7 @@
 import contextlib
 import unittest
 
-from harness import MIB, PATIENCE_S, SANITIZER, ClusterTest, Wire, bulk, encode, in_threads, resident_bytes, wait_until
+from harness import MIB, PATIENCE_S, SANITIZER, ClusterTest, Wire, bulk, encode, in_threads, resident_bytes
 
 LIMIT = 300 * MIB
 FLAGS = ["--memory-limit", str(LIMIT), "--fsync", "never", "--election-timeout", "3s"]
@@ -66,7 +66,7 @@ class BackPressure(ClusterTest):
         with contextlib.ExitStack() as stack:
             for _ in range(40):
                 stack.enter_context(Wire(node.resp_port)).write(read * 100)
-            wait_until(lambda: "that does not read" in node.log_text(), "a client to be closed")
+            node.wait_logged("that does not read")
             self.expect(node, read * 100, [reply] * 100)
         self.assert_within_limit(cluster)
 

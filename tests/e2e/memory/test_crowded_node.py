@@ -66,8 +66,7 @@ class CrowdedNode(ClusterTest):
             self.fail(f"{words[0]} with {len(words)} words: {node.log_text()[-300:]}")
 
     def survives_a_restart(self, cluster):
-        cluster[1].kill()
-        cluster[1].start()
+        cluster[1].restart()
         cluster.wait_ready([cluster[1]])
         cluster.wait_settled()
         for number in range(FEEDS):
@@ -114,11 +113,7 @@ class CrowdedNode(ClusterTest):
 
 class SmallNodes(ClusterTest):
     def small_cluster(self, count, shards):
-        cluster = self.cluster(count, start=False, shards=shards)
-        for node in cluster.nodes:
-            node.started_by = ["prlimit", f"--data={160 << 20}"]
-            node.flags = ["--peer-listen", node.peer_address()]
-        return cluster.start()
+        return self.cluster(count, shards=shards, started_by=["prlimit", f"--data={160 << 20}"], joinable=True)
 
     def test_snapshots_of_all_groups(self):
         client = self.small_cluster(1, 32)[1].client()
@@ -175,18 +170,11 @@ class ManyGroups(ClusterTest):
     """What is modest in one group, and more than the node has in all of them together."""
 
     def setUp(self):
-        self.nodes = self.cluster(1, start=False, shards=48)
+        self.nodes = self.cluster(1, shards=48, started_by=["prlimit", f"--data={LIMIT_BYTES}"], joinable=True)
         self.node = self.nodes[1]
-        self.node.started_by = ["prlimit", f"--data={LIMIT_BYTES}"]
-        self.node.flags = ["--peer-listen", self.node.peer_address()]
-        self.nodes.start()
         self.client = self.node.client(decode_responses=False)
         self.keys = [f"{{{tag}}}" for tag in tags_of_first_node(self.nodes)]
         self.assertEqual(len(self.keys), 48)
-
-    def restart(self):
-        self.node.kill()
-        self.nodes.start()
 
     def used_bytes(self):
         return self.client.info("memory")["used_memory"]
@@ -217,7 +205,7 @@ class ManyGroups(ClusterTest):
         fill(self.client, 0.8)
         for key in self.keys:
             self.assertIsNone(self.client.set(key, "v" * 4_000_000, xx=True))
-        self.restart()
+        self.nodes.restart()
 
     def test_libraries_users_and_indexes(self):
         fill(self.client, 0.5)
@@ -231,7 +219,7 @@ class ManyGroups(ClusterTest):
             self.client.execute_command("FT.CREATE", f"index{number}", "PREFIX", 1, "none:", "SCHEMA", *pairs(range(1000), "TAG"))
         for _ in range(2):
             self.assertEqual([self.client.fcall("f2", 1, key) for key in self.keys], [1] * 48)
-            self.restart()
+            self.nodes.restart()
 
     def test_subscriptions(self):
         fill(self.client, 0.8)

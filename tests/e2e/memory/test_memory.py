@@ -29,8 +29,7 @@ class Memory(ClusterTest):
 
     def assert_survives_a_restart(self, cluster):
         self.assertTrue(all(node.alive() for node in cluster.nodes))
-        cluster.kill_all()
-        cluster.start().wait_same_state()
+        cluster.restart().wait_same_state()
 
     @long_test
     def test_a_pipeline_or_transaction_of_large_bitmaps_is_refused_in_part(self):
@@ -72,7 +71,7 @@ class Memory(ClusterTest):
             if refusal := next(filter(is_oom, pipeline.execute(raise_on_error=False)), None):
                 break
             if client.info("memory")["memory_level"] == "nearly_full":
-                wait_until(lambda: "memory is nearly full" in cluster[1].log_text(), "a warning before the first refusal")
+                cluster[1].wait_logged("memory is nearly full")
         self.assertIn("memory ceiling", str(refusal))
         self.assertIn("memory is nearly full", cluster[1].log_text())
         wait_until(lambda: client.info("memory")["memory_level"] == "full", "the node to report it")  # it hears of other groups a little later
@@ -97,8 +96,7 @@ class Memory(ClusterTest):
         self.assertEqual(cluster[1].client().eval("return 1", 0), 1)
 
     def test_a_node_does_not_start_without_the_memory_for_scripts(self):
-        node = self.cluster(1, ["--memory-limit", "16gb"], start=False)[1]
-        node.started_by = ["prlimit", f"--data={200 * MIB}"]
+        node = self.cluster(1, ["--memory-limit", "16gb"], start=False, started_by=["prlimit", f"--data={200 * MIB}"])[1]
         self.assertEqual(node.start().wait_exit(), 78)
         self.assertIn("out of memory", node.log_text())
 
@@ -114,8 +112,7 @@ class Memory(ClusterTest):
                 self.assert_survives_a_restart(cluster)
 
     def test_a_node_does_not_start_without_room_for_data(self):
-        node = self.cluster(1, start=False)[1]
-        node.started_by = ["prlimit", f"--data={48 * MIB}"]
+        node = self.cluster(1, start=False, started_by=["prlimit", f"--data={48 * MIB}"])[1]
         self.assertEqual(node.start().wait_exit(), 78)
         self.assertIn("leave no room for data", node.log_text())
 

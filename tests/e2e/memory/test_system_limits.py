@@ -112,7 +112,7 @@ class SystemLimits(ClusterTest):
         self.write("memory.stat", f"anon {200 * MIB}\nsock {90 * MIB}")
         wait_until(lambda: memory(self.node, "memory_pressure") == "critical", "pressure")
         wait_until(lambda: unsent_bytes(self.node) < 10 * MIB, "the buffers to be freed")
-        wait_until(lambda: "buffers of sockets take 90 MiB" in self.node.log_text(), "the warning")
+        self.node.wait_logged("buffers of sockets take 90 MiB")
         self.assertTrue(client.set("still", "served"))
 
     def test_defragmentation_needs_only_the_batch_query(self):
@@ -125,4 +125,4 @@ class SystemLimits(ClusterTest):
         call = "experimental.utilization.batch_query"
         self.start_without(call)
         self.assertIn(call, coterie("doctor", "--url", self.node.url()).stdout)
-        wait_until(lambda: call in self.node.log_text(), "the warning")
+        self.node.wait_logged(call)

@@ -12,7 +12,7 @@ TIERING = ["--tiering", "yes"]
 
 
 def coterie(*words):
-    return run_program(BINARY, *words, capture_output=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    return run_program(BINARY, *words, stderr=subprocess.STDOUT)
 
 
 def add(client, numbers, key_bytes=0, value_bytes=0):
@@ -54,7 +54,7 @@ class TieredLimits(ClusterTest):
             add(client, range(730), key_bytes=60_000)
             wait_until(lambda: client.info("memory")["memory_level"] == "nearly_full", "the level to rise")
             wait_until(lambda: client.info("memory")["used_memory"] > 0.8 * (2 << 30), "used_memory to be near maxmemory")
-            wait_until(lambda: "MiB that the memory ceiling allows" in cluster[1].log_text(), "the warning")
+            cluster[1].wait_logged("MiB that the memory ceiling allows")
             with self.assertRaisesRegex(redis.ResponseError, "memory ceiling"):
                 add(client, range(730, 1000), key_bytes=60_000)
         report = coterie("doctor", "--url", cluster[1].url()).stdout

@@ -124,8 +124,7 @@ class Cluster(ClusterTest):
         cluster[3].client().execute_command("ACL", "SETUSER", "default", ">secret")
         found = wait_until(lambda: findings(url(cluster[1]), login).get(("warning", "protection", 3)), "the password to count")
         self.assertNotIn("password", found["text"])
-        cluster[3].kill()
-        cluster[3].start(*(flag.replace("audit1", "audit3") for flag in cluster[1].flags))
+        cluster[3].restart(*(flag.replace("audit1", "audit3") for flag in cluster[1].flags))
         wait_until(lambda: ("ok", "protection", None) in findings(url(cluster[1]), login), "all nodes to be alike")
 
     def test_a_node_without_tls_is_named_by_the_others(self):
@@ -135,7 +134,7 @@ class Cluster(ClusterTest):
             node.flags = authority.issue(f"node{node.number}").flags()
         for node in cluster.nodes:
             node.start("--drop-safeguards", "client_tls")
-        wait_until(lambda: "node 3 is less protected" in cluster[1].log_text(), "the warning")
+        cluster[1].wait_logged("node 3 is less protected")
         found = findings(url(cluster[1], "rediss"), f"--cacert={authority.certificate}")
         self.assertIn("lacks required TLS for clients", found["warning", "protection", 3]["text"])
         self.assertIn("It is running", found["problem", "nodes", 3]["advice"])

@@ -74,10 +74,7 @@ class Drill(ClusterTest):
 
     def setUp(self):
         self.history = History()
-        self.old = self.cluster(flags=["--request-timeout", "30s"], start=False, shards=self.SHARDS)
-        for node in self.old.nodes:
-            node.flags = ["--zone", ZONES[node.number]]
-        self.old.start()
+        self.old = self.cluster(flags=["--request-timeout", "30s"], shards=self.SHARDS, zones=[ZONES[number] for number in (1, 2, 3)])
         self.folder = self.old.directory
         self.entry = self.old[SURVIVORS[0]]
 

@@ -28,8 +28,7 @@ def request(node, method, path, source="127.0.0.1", **headers):
 
 class Metrics(ClusterTest):
     def test_a_write_is_timed_with_its_sync_and_no_label_holds_a_clients_text(self):
-        node = self.cluster(1, start=False)[1]
-        node.environment = {"LD_PRELOAD": SHIM, "COTERIE_SHIM_SYNC_DELAY_MS": "30"}
+        node = self.cluster(1, start=False, environment={"LD_PRELOAD": SHIM, "COTERIE_SHIM_SYNC_DELAY_MS": "30"})[1]
         node.cluster.start()
         client = node.client()
         for _ in range(3):

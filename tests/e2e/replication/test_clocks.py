@@ -74,8 +74,7 @@ class Clocks(ClusterTest):
         node = self.cluster_with_clocks(1)[1]
         node.client().execute_command("ACL", "SETUSER", "default", "-@admin")
         self.be_ahead_for_a_moment(node.cluster)
-        node.kill()
-        node.start()
+        node.restart()
         node.cluster.wait_ready()
         client, refusals = node.client(), []
 
@@ -96,12 +95,11 @@ class Clocks(ClusterTest):
         client.set("before", 1, ex=DAY + HOUR)
         tokens = []
         self.be_ahead_for_a_moment(node.cluster, lambda: tokens.append(client.execute_command("SET", "lock", 1, "EX", 100, "TOKEN", get=True)))
-        wait_until(lambda: "s ahead of the clocks" in node.log_text(), "the warning")
+        node.wait_logged("s ahead of the clocks")
         self.assertRegex(complaint(node, "clock"), "log time is 24 hours ahead .* Send COTERIE RESETTIME")
         self.assertEqual(client.execute_command("COTERIE", "RESETTIME"), "OK")
         self.assertTrue(client.set("session", "ann", exat=int(time.time()) + HOUR // 2))
-        node.kill()
-        node.start()
+        node.restart()
         node.cluster.wait_ready()
         self.assertAlmostEqual(client.ttl("session"), HOUR // 2, delta=30)
         self.assertAlmostEqual(client.ttl("before"), DAY + HOUR, delta=30)

@@ -55,14 +55,9 @@ class Members(ClusterTest):
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         self.assertIn(text, done.stderr)
 
-    def single(self):
-        cluster = self.cluster(1, start=False)
-        cluster[1].flags = ["--peer-listen", cluster[1].peer_address()]
-        return cluster.start()
-
     @long_test
     def test_from_one_to_five_and_back_without_an_error(self):
-        cluster = self.single()
+        cluster = self.cluster(1, joinable=True)
         cluster[1].client().set("before", "kept")
         with Background(Counting(cluster[1])):
             for node in [cluster.new_node().start() for _ in range(4)]:
@@ -77,8 +72,7 @@ class Members(ClusterTest):
                 cluster.remove(leaves, at=leaves if len(cluster.members()) % 2 else survivor)
         wait_until(lambda: voters(cluster) == [survivor.number], "the survivor to list itself alone")
         # With its original flags, although all that they name is gone.
-        survivor.kill()
-        cluster.wait_ready([survivor.start()])
+        cluster.wait_ready([survivor.restart()])
         self.assertEqual(survivor.client().get("before"), "kept")
 
     @long_test
@@ -102,11 +96,10 @@ class Members(ClusterTest):
         self.spawn(BINARY, "serve", *flags, "--data", cluster.directory / "2", stderr=subprocess.DEVNULL)
         wait_until(lambda: voters(cluster) == [1, 2], "two voters")
         self.assertEqual([m["peer"] for m in listed(cluster).values()], [f"127.0.0.1:{port + 200}", f"127.0.0.1:{port + 201}"])
-        cluster[1].kill()
-        cluster.wait_ready([cluster[1].start()])
+        cluster.wait_ready([cluster[1].restart()])
 
     def test_a_node_with_data_of_its_own_cannot_join(self):
-        cluster, other = self.single(), self.single()
+        cluster, other = self.cluster(1, joinable=True), self.cluster(1, joinable=True)
         other[1].client().set("own", "data")
         other[1].kill()
         self.assertEqual(other[1].start("--join", cluster[1].url()).wait_exit(), 65)
@@ -174,7 +167,7 @@ class Members(ClusterTest):
 
     def removed_behind_its_back(self):
         """Node 2 has known only node 1. It was removed while it was down, and so was node 1. Node 3 is the cluster."""
-        cluster = self.single()
+        cluster = self.cluster(1, joinable=True)
         ghost = cluster.join(read_replica=True)
         ghost.client().set("k", "old")
         wait_until((ghost.data / "members").exists, "node 2 to store the member list")
@@ -220,7 +213,7 @@ class Members(ClusterTest):
         twin = harness.Node(cluster, 1)
         twin.data, twin.log, twin.joins = cluster.directory / "twin", cluster.directory / "twin.log", cluster[1].url()
         self.addCleanup(twin.start().kill)
-        wait_until(lambda: "give this node an unused id" in twin.log_text(), "the node to be turned down")
+        twin.wait_logged("give this node an unused id")
         self.assert_refused(cluster.member("update", 1, twin.peer_address()), "cannot listen for peers")
         self.assertEqual(json.loads(cluster.member("list", "--json").stdout)["version"], 0)
         self.assertTrue(cluster[1].client().set("k", "v"))
@@ -356,7 +349,7 @@ class Members(ClusterTest):
         cluster.wait_same_state()
 
     def test_a_read_replica_serves_and_votes_only_when_it_is_promoted(self):
-        cluster = self.single()
+        cluster = self.cluster(1, joinable=True)
         replica = cluster.join(read_replica=True)
         replica.client().set("k", "v")
         replica.kill()
@@ -367,7 +360,7 @@ class Members(ClusterTest):
         self.assert_refused(cluster.member("remove", 1), "the last voter")
         self.assertNotIn("--read-replica has no effect", replica.log_text())
         self.assert_done(cluster.member("promote", 2), "node 2 was promoted")
-        wait_until(lambda: "--read-replica has no effect" in replica.log_text(), "the node to say that it votes")
+        replica.wait_logged("--read-replica has no effect")
         self.assertEqual(voters(cluster), [1, 2])
 
     @long_test
@@ -389,8 +382,7 @@ class Members(ClusterTest):
             node.joins = cluster[1].url()
             node.start()
         wait_recorded()
-        cluster[1].kill()
-        cluster.wait_ready([cluster[1].start(*outdated)])
+        cluster.wait_ready([cluster[1].restart(*outdated)])
         # All at once.
         for node in cluster.nodes:
             node.kill()
@@ -426,7 +418,7 @@ class Members(ClusterTest):
         second.flags = ["--tls-dir", str(certs / "node-2"), "--join-password-file", str(password)]
         second.joins = f"rediss://joiner:@127.0.0.1:{free_ports(1)[0]},rediss://joiner@127.0.0.1:{first.resp_port}"
         second.start()
-        wait_until(lambda: "trying again" in second.log_text(), "the first attempt to fail")
+        second.wait_logged("trying again")
         cluster.wait_ready([first.start()])
         first.client().execute_command("ACL", "SETUSER", "joiner", "on", ">s3cret", "+coterie|member")
         cluster.wait_joined(second)

@@ -95,7 +95,7 @@ class Witness(ClusterTest):
         self.assertEqual(done.returncode, 0, done.stderr)
         cluster[1].start()
         cluster[3].start()
-        wait_until(lambda: "node 3 waits to be added as a witness: a witness needs two voters" in cluster[1].log_text(), "the leader to say why")
+        cluster[1].wait_logged("node 3 waits to be added as a witness: a witness needs two voters")
         cluster[2].start()
         wait_until(lambda: [member["voter"] for member in cluster[2].status()["members"]] == [True] * 3, "all nodes to vote")
         cluster.wait_joined(cluster[3])
@@ -121,8 +121,7 @@ class Witness(ClusterTest):
         admin.execute_command("ACL", "SETUSER", "default", "off")
         cluster.client_options = {"username": "operator", "password": "secret"}
         wait_until(lambda: "off" in cluster[3].client().acl_list()[0].split(), "the witness to get the users")
-        cluster[3].kill()
-        cluster.wait_ready([cluster[3].start()])
+        cluster.wait_ready([cluster[3].restart()])
         self.assertRaises(redis.AuthenticationError, cluster[3].client(username=None, password=None).execute_command, "COTERIE", "MEMBER", "REMOVE", 1)
         self.assertRaisesRegex(redis.RedisError, "invalid username-password", cluster[3].client(password="wrong").ping)
 

@@ -56,8 +56,7 @@ class ScriptKill(ClusterTest):
         self.kill(other, running)
         self.assertEqual(running.read_response(), 5)
         self.assertEqual(patient(other).get("stock"), "5")
-        other.kill()
-        other.start()
+        other.restart()
         cluster.wait_ready()
         cluster.wait_same_state()
 

@@ -2,7 +2,7 @@
 
 import redis
 
-from harness import MIB, SANITIZER, ClusterTest, long_test, resident_bytes, wait_until
+from harness import MIB, SANITIZER, ClusterTest, long_test, resident_bytes
 
 LIBRARY = "#!lua name=shop\nredis.register_function('draw', function(keys) return redis.call('rpush', keys[1], math.random(), tostring({})) end)"
 
@@ -40,7 +40,7 @@ class Scripts(ClusterTest):
         leader.start()
         cluster.wait_ready()
         cluster.wait_same_state()
-        wait_until(lambda: "script: two\\nlines" in follower.log_text(), "the line of the script")
+        follower.wait_logged("script: two\\nlines")
         self.assertNotIn("script: two", leader.log_text())
         self.assertEqual(leader.client().execute_command("EVALSHA_RO", sha1, 1, "drawn"), 4)
 

@@ -204,8 +204,7 @@ class Audit(ClusterTest):
         self.expect(node, event="reload", what="jwt-keys-file", outcome="ok")
         second = coterie("serve", "--listen", "127.0.0.1:0", "--http", "off", "--data", node.data.with_suffix(".b"), "--audit-log", node.audit)
         self.assertIn("give each node its own file", second.stderr)
-        node.kill()
-        node.start("--audit-log", str(node.audit)).cluster.wait_ready()
+        node.restart("--audit-log", str(node.audit)).cluster.wait_ready()
         self.assertEqual(node.terminate(), 0)
         lines = (old.read_bytes() + node.audit.read_bytes()).splitlines(keepends=True)
         old.write_bytes(b"".join(lines))
@@ -217,7 +216,7 @@ class Audit(ClusterTest):
     def test_what_cannot_be_recorded_is_not_executed(self):
         node = self.cluster(1, start=False)[1]
         node.start("--audit-log", "/dev/full").cluster.wait_ready()
-        wait_until(lambda: "cannot write the audit log" in node.log_text(), "a line in the node's log")
+        node.wait_logged("cannot write the audit log")
         wire = self.wire(node)
         wire.send(["SET", "k", "v"], ["FLUSHALL"], ["MULTI"], ["FLUSHALL"], ["EXEC"], ["ACL", "DELUSER", "ann"], ["DBSIZE"])
         replies = [wire.read() for _ in range(7)]
@@ -228,12 +227,11 @@ class Audit(ClusterTest):
     def test_records_that_wait_for_the_disk_outlast_a_crash(self):
         node = self.cluster(1, start=False)[1]
         node.start("--audit-log", "/dev/full").cluster.wait_ready()
-        wait_until(lambda: "cannot write the audit log" in node.log_text(), "a line in the node's log")
+        node.wait_logged("cannot write the audit log")
         node.client().execute_command("ACL", "SETUSER", "ann")
         spare, log = node.data / "audit-waiting", node.cluster.directory / "audit.log"
         wait_until(lambda: spare.exists() and "ann" in spare.read_text(), "the record to reach a disk")
-        node.kill()
-        node.start("--audit-log", str(log)).cluster.wait_ready()
+        node.restart("--audit-log", str(log)).cluster.wait_ready()
         wait_until(lambda: not spare.exists(), "the records to be written")
         self.assertEqual(len(matching(log, command="ACL SETUSER", outcome="ok")), 1)
         self.assertEqual(coterie("audit", "verify", log).returncode, 0)
@@ -244,7 +242,7 @@ class Audit(ClusterTest):
         node.terminate()
         (node.data / "audit-waiting" / "in-the-way").mkdir(parents=True)
         node.start("--audit-log", "/dev/full").cluster.wait_ready()
-        wait_until(lambda: "cannot write the audit log" in node.log_text(), "a line in the node's log")
+        node.wait_logged("cannot write the audit log")
         wire = self.wire(node)
         wire.send(["ACL", "SETUSER", "ann"])
         self.assertIn("--audit-accept-loss", wire.read())
@@ -263,7 +261,7 @@ class Audit(ClusterTest):
         stats = client.info("stats")
         self.assertLess(stats["audit_records_written"], 100)
         self.assertGreater(stats["audit_records_lost"], 0)
-        wait_until(lambda: "cannot write the audit log" in node.log_text(), "a line in the node's log")
+        node.wait_logged("cannot write the audit log")
         self.assertEqual(node.terminate(), 0)
         self.assertIn("audit records were not written", node.log_text())
         recovered = coterie("recover", "--data", node.data, "--accept-loss", "--audit-log", "/dev/full")

@@ -62,7 +62,7 @@ class EncryptionTest(ClusterTest):
 
         key_file(node, "not a key")
         node.send(signal.SIGHUP)
-        wait_until(lambda: "the encryption keys stay as they are" in node.log_text(), "the warning")
+        node.wait_logged("the encryption keys stay as they are")
         key_file(node, second, first)
         node.send(signal.SIGHUP)
         second_id = up_to_date(node, other_than=first_id)
@@ -76,8 +76,7 @@ class EncryptionTest(ClusterTest):
         key_file(node, "none", second)
         node.send(signal.SIGHUP)
         self.assertEqual(up_to_date(node, other_than=second_id), "none")
-        node.kill()
-        node.start()
+        node.restart()
         self.assertEqual(wait_until(lambda: node.client().mget(MARKER, "after"), "the data"), [MARKER, MARKER])
         for key in (first, second):
             self.assertNotIn(key, node.log_text())
@@ -111,8 +110,7 @@ class EncryptionTest(ClusterTest):
         cluster[2].start()
         up_to_date(node, other_than=first_id)
         reload("were read again", third)
-        node.kill()
-        node.start(*flags)
+        node.restart(*flags)
         cluster.wait_ready()
         self.assertEqual(node.client().get("key"), MARKER)
 
@@ -157,7 +155,7 @@ class EncryptionTest(ClusterTest):
         for segment in sorted(cluster[2].data.glob("*.log"))[:-1]:
             segment.unlink()
         cluster[2].start()
-        wait_until(lambda: " installed" in cluster[2].log_text(), "a snapshot from the leader")
+        cluster[2].wait_logged(" installed")
         self.assertIn("fails authentication", cluster[2].log_text())
         cluster.wait_same_state()
         self.assertEqual(cluster[2].client().llen("list"), len(acknowledged))

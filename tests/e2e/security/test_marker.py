@@ -3,7 +3,7 @@
 import os
 import secrets
 
-from harness import Authority, ClusterTest, Forwarder, wait_until
+from harness import Authority, ClusterTest, Forwarder
 
 
 class RecordingForwarder(Forwarder):
@@ -57,7 +57,7 @@ class Marker(ClusterTest):
         for node in (leader, follower):
             node.client().save()
         start(other)
-        wait_until(lambda: "is installed" in other.log_text(), "a snapshot to be transferred")
+        other.wait_logged("is installed")
         cluster.wait_ready()
         follower.client().rpush("logged", marker)
         for node in cluster.nodes:

@@ -1,7 +1,4 @@
-"""TLS between nodes: the move to it, who may join, reloads, and work that must not disturb the links.
-
-COTERIE_RELEASED_BINARY may name an older program: the cluster that moves to TLS then begins with that one.
-"""
+"""TLS between nodes: the move to it, who may join, reloads, and work that must not disturb the links."""
 
 import contextlib
 import os
@@ -90,9 +87,7 @@ class PeerTlsTest(ClusterTest):
 
     @long_test
     def test_a_running_cluster_moves_to_tls_without_an_error_or_a_lost_write(self):
-        cluster = self.cluster(start=False)
-        cluster.binary = os.environ.get("COTERIE_RELEASED_BINARY", "")
-        cluster.start().binary = ""
+        cluster = self.cluster()
         acknowledged = []
 
         def restart(node, *flags):

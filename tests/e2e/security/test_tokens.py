@@ -141,7 +141,7 @@ class Tokens(TokenTest):
         wait_until(lambda: new.ask("AUTH", "alice", token("alice", "P-256 new")) == "+OK", "the new key")
         self.keys.write_text(both[:50])
         node.send(signal.SIGHUP)
-        wait_until(lambda: "no token logs in until" in node.log_text(), "a warning")
+        node.wait_logged("no token logs in until")
         self.assertRegex(self.wire(node).ask("AUTH", "alice", token("alice")), "^-WRONGPASS .*--jwt-keys-file")
         self.assertEqual(old.ask("PING"), "+PONG")
         publish(self.keys, public_key("P-256 new"), public_key("P-256 other", kid="P-256"))

@@ -117,7 +117,7 @@ class Users(ClusterTest):
 
         wait_until(lambda: compacted(leader) and compacted(follower), "the changes to leave the logs", step_s=0.1)
         behind.resume()
-        wait_until(lambda: "is installed" in behind.log_text(), "a snapshot from the leader")
+        behind.wait_logged("is installed")
 
         self.assertEqual(ben.line(), "")
         self.assertEqual(subscriber.input.read(), b"$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")
@@ -194,7 +194,7 @@ class Users(ClusterTest):
         self.assertEqual(acl(node, "DELUSER ann"), 1)
         self.assertRegex(restart(), "^-NOAUTH")
         self.assertEqual(acl(node, "USERS"), ["admin", "default"])
-        wait_until(lambda: "users differ from" in node.log_text(), "the warning")
+        node.wait_logged("users differ from")
 
         file.write_bytes(first + b"user ben on >hidden what\n")
         with self.assertRaisesRegex(redis.ResponseError, "users.acl:4") as refused:

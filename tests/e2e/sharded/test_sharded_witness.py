@@ -130,7 +130,7 @@ class ShardedWitness(ClusterTest):
         self.assertIn("majority", complaints())
 
     def test_a_backup_gives_a_cluster_with_a_witness_again(self) -> None:
-        old, new = self.sharded(), self.cluster(flags=[], start=False, witness=3)
+        old, new = self.sharded(), self.cluster(start=False, witness=3)
         writes, place = NumberedWrites(old.nodes[:2]), old.directory / "backup"
         with Background(writes.run):
             writes.let_pass()

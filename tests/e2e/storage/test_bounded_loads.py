@@ -34,10 +34,6 @@ class BoundedLoads(ClusterTest):
     def fill_hashes(self):
         self.send(("HSET", key, "version", 1, "body", body(number)) for number, key in enumerate(KEYS))
 
-    def replay(self):
-        self.nodes[1].kill()
-        self.nodes.start()
-
     def test_a_group_reads_and_claims_a_whole_stream(self):
         self.send(("XADD", "events", "*", "body", body(number)) for number in range(COUNT))
         client = self.client()
@@ -47,7 +43,7 @@ class BoundedLoads(ClusterTest):
         while client.xreadgroup("workers", "one", {"events": ">"}, count=20):
             pass
         client.xautoclaim("events", "workers", "two", 0, count=COUNT, justid=True)
-        self.replay()
+        self.nodes.restart()
         self.assertEqual(self.client().xpending("events", "workers")["consumers"], [{"name": b"two", "pending": COUNT}])
 
     def test_a_transaction_changes_all_hashes_under_a_feed(self):
@@ -55,13 +51,13 @@ class BoundedLoads(ClusterTest):
         self.send([("FEED", "CREATE", "changes", "PREFIX", "doc:", "WHOLE", 100)])
         commands = [command for key in KEYS for command in [("HINCRBY", key, "version", 1), ("EXPIRE", key, 86_400)]]
         self.assertEqual(self.send(commands, transaction=True), [2, True] * COUNT)
-        self.replay()
+        self.nodes.restart()
         self.assertEqual(self.client().xlen("changes"), COUNT)
 
     def test_all_hashes_get_a_deadline(self):
         self.fill_hashes()
         self.assertEqual(self.send(("HEXPIRE", key, 86_400, "FIELDS", 1, "version") for key in KEYS), [[1]] * COUNT)
-        self.replay()
+        self.nodes.restart()
         self.assertTrue(self.client().set("more", "data"))
         self.assertGreater(self.client().execute_command("HTTL", KEYS[7], "FIELDS", 1, "version")[0], 80_000)
         self.assertEqual(self.client().hget(KEYS[7], "body"), body(7))
@@ -98,8 +94,7 @@ class FullDisk(ClusterTest):
             transaction.execute()
         outcomes = {str(reply).split()[0] for reply in pipeline.execute(raise_on_error=False)}
         self.assertEqual(outcomes - {"DISKFULL"}, {"True"})
-        node.kill()
-        node.start()
+        node.restart()
         wait_until(lambda: node.client().delete(*keys[::2]) is not None, "keys to be deleted")
         wait_until(lambda: node.client().set("more", "data"), "writes to be taken again")
         self.assertEqual(node.client(decode_responses=False).lindex(1, -1), body(1))

@@ -77,8 +77,7 @@ class DiskFull(ClusterTest):
     def crash_and_flush(self, cluster):
         client = cluster[1].client(decode_responses=False, retry=None)
         self.grow_until_refused(client)
-        cluster.kill_all()
-        cluster.start()
+        cluster.restart()
         client = cluster[1].client(decode_responses=False, retry=None)
         self.assertEqual(client.exists("key-0", "key-1", "key-2", "key-3"), 4)
         self.assertEqual(client.delete("key-0", "key-1", "key-2"), 3)
@@ -142,7 +141,7 @@ class DiskFull(ClusterTest):
         for command in (["GET", "before"], ["SET", "a", 1], ["SAVE"]):
             with self.assertRaisesRegex(redis.ResponseError, "DISKFULL not executed"):
                 node.client(retry=None).execute_command(*command)
-        wait_until(lambda: "the disk is full" in node.log_text(), "a line in the log")
+        node.wait_logged("the disk is full")
         with self.assertRaises(urllib.error.HTTPError) as refusal:
             urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/readyz", timeout=PATIENCE_S)
         self.assertIn(b"the disk is full", refusal.exception.read())

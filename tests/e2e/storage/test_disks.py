@@ -64,7 +64,7 @@ class Disks(ClusterTest):
         data[middle] ^= 0xFF
         segment.write_bytes(data)
         victim.start()
-        wait_until(lambda: "damage" in victim.log_text(), "the damage to be found")
+        victim.wait_logged("damage")
         self.wait_voter(victim)
         cluster.wait_same_state()
         other.kill()
@@ -137,8 +137,7 @@ class Disks(ClusterTest):
         cluster = self.cluster(1, flags=["--fsync", "never"])
         self.fill(cluster, 200)
         wait_until(lambda: any(b"value-199" in path.read_bytes() for path in cluster[1].data.glob("*.log")), "the node to write its log")
-        cluster[1].kill()
-        cluster.start()
+        cluster.restart()
         self.assertIn("may be missing", cluster[1].log_text())
         self.check(cluster[1], 200)
 

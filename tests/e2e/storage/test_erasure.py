@@ -49,8 +49,7 @@ class Erasure(ClusterTest):
         self.assertEqual(cluster[2].client().execute_command("COTERIE", "ERASE"), "OK")
         self.assertEqual(files_with(cluster, deleted), set())
         self.assertTrue(files_with(cluster, [KEYS - 1]))
-        cluster.kill_all()
-        client = cluster.start()[1].client(decode_responses=False)
+        client = cluster.restart()[1].client(decode_responses=False)
         self.assertEqual(client.lrange("list", 0, -1), [secret(number) for number in range(len(deleted), KEYS)])
         self.assertEqual(client.hget("hash", KEYS - 1), secret(KEYS - 1))
 

@@ -2,7 +2,7 @@
 
 import redis
 
-from test_tiering import LIMITED, TIERING, damage, figure, value
+from test_tiering import LIMITED, TIERING, damage, figure, restore_and_join, value
 from harness import BINARY, MIB, ClusterTest, coterie, long_test, run_program, wait_until
 
 ELEMENT_BYTES = 4_000
@@ -60,17 +60,10 @@ class LargeCollections(ClusterTest):
     def test_a_sorted_set_through_a_kill_a_backup_and_a_new_node(self):
         old = self.tiered(1)
         fill(old[1], "ZADD", "scores")
-        old[1].kill()
-        old.start()
+        old.restart()
         self.expect_scores(old[1])
         self.coterie("backup", "--url", old[1].url(), "--to", old.directory / "backup")
-        new = self.cluster(1, TIERING, start=False)
-        new[1].started_by, new[1].flags = LIMITED, ["--peer-listen", new[1].peer_address()]
-        self.coterie("restore", "--from", old.directory / "backup", "--data", new[1].data)
-        new.start()[1].client().save()
-        second = new.new_node()
-        second.started_by = LIMITED
-        new.wait_joined(second.start())
+        new, second = restore_and_join(self, old.directory / "backup")
         self.expect_scores(second)
         new.wait_same_state()
 

@@ -112,8 +112,7 @@ class Power(ClusterTest):
         victim.start().wait_ready()
         self.assertEqual(victim.status()["replica"], replica)
         # After a kill nobody knows what is missing: it comes back as a new replica, and learns.
-        victim.kill()
-        victim.start()
+        victim.restart()
         wait_until(lambda: victim.status()["replica"] != replica, "a new replica")
         wait_until(lambda: victim.status()["role"] in ("follower", "leader"), "the new replica to vote")
         self.assertEqual(victim.client().mget([f"key-{i}" for i in range(50)]), [str(i) for i in range(50)])

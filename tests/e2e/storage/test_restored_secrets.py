@@ -6,13 +6,12 @@ import subprocess
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
+from harness import BINARY, ClusterTest, coterie, wait_until
 
 
 class RestoredSecrets(ClusterTest):
     def coterie(self, *words, code=0, says="", **how):
-        done = subprocess.run([BINARY, *map(str, words)], capture_output=True, timeout=PATIENCE_S, **how)
-        self.assertEqual(done.returncode, code, done)
+        done = coterie(*words, text=False, code=code, **how)
         self.assertIn(says.encode(), done.stdout + done.stderr)
         return done.stdout
 

@@ -39,8 +39,7 @@ class SlowDisks(ClusterTest):
 
     def test_a_cluster_starts(self):
         cluster = self.slowed(3, 200)
-        cluster.kill_all()
-        cluster.start()
+        cluster.restart()
         self.assertEqual(cluster[1].client(retry=None).incr("n"), 1)
 
     @long_test

@@ -39,6 +39,16 @@ def damage(node, content):
         file.write(b"damage")
 
 
+def restore_and_join(test, backup):
+    """Restores a node with little memory, and lets another such node join it. Returns their cluster and the second node."""
+    new = test.cluster(1, TIERING, start=False, started_by=LIMITED, joinable=True)
+    test.coterie("restore", "--from", backup, "--data", new[1].data)
+    new.start()[1].client().save()
+    second = new.new_node()
+    second.started_by = LIMITED
+    return new, new.wait_joined(second.start())
+
+
 class Tiering(ClusterTest):
     def tiered(self, count, flags=TIERING, started_by=(), shards=0):
         cluster = self.cluster(count, flags, shards=shards, started_by=started_by)
@@ -57,18 +67,11 @@ class Tiering(ClusterTest):
     def test_more_than_memory_through_a_kill_a_backup_and_a_new_node(self):
         old = self.tiered(1, started_by=LIMITED)
         fill(old[1], range(MANY))
-        old[1].kill()
-        old.start()
+        old.restart()
         self.expect(old[1], range(0, MANY, 37))
         self.coterie("backup", "--url", old[1].url(), "--to", old.directory / "backup")
         self.assertLess(figure(old[1], "blocking_reads"), MANY / 100)
-        new = self.cluster(1, TIERING, start=False)
-        new[1].started_by, new[1].flags = LIMITED, ["--peer-listen", new[1].peer_address()]
-        self.coterie("restore", "--from", old.directory / "backup", "--data", new[1].data)
-        new.start()[1].client().save()
-        second = new.new_node()
-        second.started_by = LIMITED
-        new.wait_joined(second.start())
+        new, second = restore_and_join(self, old.directory / "backup")
         self.expect(second, range(0, MANY, 41))
         new.wait_same_state()
 
@@ -82,8 +85,7 @@ class Tiering(ClusterTest):
                 pipeline.xadd("events", {"data": value(number)}, id=number)
             pipeline.execute()
         client.xgroup_create("events", "readers", 5000)
-        cluster[1].kill()
-        cluster.start()
+        cluster.restart()
         client = cluster[1].client(decode_responses=False)
         self.assertEqual([fields[b"data"] for _, fields in client.xrange("events", 70, 90)], [value(n) for n in range(70, 91)])
         self.assertEqual(client.xreadgroup("readers", "one", {"events": ">"}, 3)[0][1][2], (b"5003-0", {b"data": value(5003)}))
@@ -102,8 +104,7 @@ class Tiering(ClusterTest):
         cluster.wait_settled()
         self.assertLess(figure(cluster[1], "blocking_reads"), MANY / 4)
         fill(cluster[1], range(MANY, MANY + 100))
-        cluster[1].kill()
-        cluster.start()
+        cluster.restart()
         keys = range(0, MANY + 100, 101)
         self.assertTrue(cluster[1].client(decode_responses=False).mget(keys) == [value(key) for key in keys])
         self.coterie("backup", "--url", cluster[1].url(), "--to", cluster.directory / "backup")
