@@ -26,7 +26,7 @@ def connect(port: int) -> socket.socket:
 
 def ask(client: socket.socket, *words: bytes) -> None:
     """For commands that are answered with one line."""
-    client.sendall(encode(*list(words)))
+    client.sendall(encode(*words))
     reply = client.recv(100)
     assert reply.startswith((b"+", b":")), reply
 

@@ -145,7 +145,7 @@ def compare_memory(case: Case, data: bytes) -> None:
 def compare_speed(case: Case, data: bytes, rounds: int, scale: float) -> None:
     with node_and_redis() as ports:
         for port in ports:
-            fill(port, data + encode(*[b"SCRIPT", b"LOAD", SCRIPT.encode()]))
+            fill(port, data + encode("SCRIPT", "LOAD", SCRIPT))
         for command, thousands in case.commands.items():
             requests = max(round(thousands * 1000 * scale), CLIENTS * PIPELINE)
             if command.startswith("ZPOP"):  # the members must last

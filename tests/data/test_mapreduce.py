@@ -5,8 +5,8 @@ import random
 import re
 import subprocess
 
-from mapreduce_jobs import SOURCE, SUM, WORDS, JobTest, example, text, word_counts
-from harness import BINARY
+from mapreduce_jobs import SUM, WORDS, JobTest, example, text, word_counts
+from harness import BINARY, ROOT
 
 
 class Examples(JobTest):
@@ -51,9 +51,9 @@ class Examples(JobTest):
         self.assertEqual(summary["counters"], {"join": {"orders without a user": len(orders) - len(joined)}})
 
     def test_the_first_example_of_the_page(self):
-        block = re.search(r"```console\n(.*?)```", (SOURCE / "docs/data/mapreduce.md").read_text(), re.S)[1]
+        block = re.search(r"```console\n(.*?)```", (ROOT / "docs/data/mapreduce.md").read_text(), re.S)[1]
         steps = re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)", block, re.M)
-        (self.folder / "examples").symlink_to(SOURCE / "examples")
+        (self.folder / "examples").symlink_to(ROOT / "examples")
         self.assertGreater(len(steps), 2)
         for command, expected in steps:
             printed = subprocess.run(["bash", "-c", f'coterie() {{ "$0" "$@"; }}; {command}', BINARY], cwd=self.folder, env=self.environment,

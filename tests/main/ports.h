@@ -1,6 +1,6 @@
 // Ports for tests whose servers bind them later, or bind them again after a restart. The ports from
 // 10000 to 19999 form blocks, and a block belongs to the process that has bound its first port.
-// tests/e2e/harness.py follows the same rule. `coterie torture` and the system choose higher ports.
+// tests/e2e/harness follows the same rule. `coterie torture` and the system choose higher ports.
 #pragma once
 
 #include <cstdint>

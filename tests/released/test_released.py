@@ -8,6 +8,8 @@ import pathlib
 import tarfile
 import unittest
 
+import redis
+
 import make
 from make import harness
 
@@ -45,7 +47,7 @@ class Released(unittest.TestCase):
                 client.delete("visited")
                 watcher.multi()
                 watcher.incr("executed")
-                self.assertRaises(harness.redis.WatchError, watcher.execute)
+                self.assertRaises(redis.WatchError, watcher.execute)
             # And again from what this version has made of them.
             client.save()
             cluster.restart()
