@@ -19,8 +19,8 @@ class InAFolder(UpTest):
         (self.folder / "password").write_text("secret\n")
         self.addCleanup(self.coterie, "down", code=None)
 
-    def coterie(self, line, code=0, **options):
-        return self.typed(line, code=code, **options).stderr
+    def coterie(self, line, code=0, url="", started_by=(), within="."):
+        return self.typed(line, url, within, code=code, started_by=started_by).stderr
 
     def up(self, flags="", **options):
         self.coterie("down", code=None)
