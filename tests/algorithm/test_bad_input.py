@@ -6,20 +6,11 @@ import re
 import resource
 import socket
 import struct
-import unittest
 
 from algorithm_case import AlgorithmCase
+from checksum import crc32c
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from harness import PATIENCE_S
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 def sized(data):
@@ -141,7 +132,3 @@ class BadInput(AlgorithmCase):
         self.assertNotIn("executed", node.text)
         send(signed(9, 3, start + signed(3, 4, vote)))
         node.see("executed 1: no-op")
-
-
-if __name__ == "__main__":
-    unittest.main()

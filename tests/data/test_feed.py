@@ -1,7 +1,5 @@
 """A change feed on real nodes, read by a client that knows only XREAD."""
 
-import unittest
-
 import redis
 
 from harness import Background, ClusterTest, wait_until
@@ -44,8 +42,7 @@ class FeedTest(ClusterTest):
                 goal = len(seen) + 20
                 wait_until(lambda: read_some() >= goal, "more changes")
                 leader = cluster.leader()
-                leader.kill()
-                leader.start()
+                leader.restart()
                 cluster.wait_ready()
         wait_until(lambda: read_some() == int(on_any_node("GET", "n") or -1), "the last change")
         self.assertEqual(seen, list(range(1, len(seen) + 1)))
@@ -74,7 +71,3 @@ class FeedTest(ClusterTest):
         self.assertEqual(client.xlen("changes"), 0)
         node.client().set("k", "v")
         self.assertEqual(wait_until(lambda: listener.get_message(timeout=0.1), "the invalidation")["data"], ["changes"])
-
-
-if __name__ == "__main__":
-    unittest.main()

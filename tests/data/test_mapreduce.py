@@ -4,9 +4,9 @@ import collections
 import random
 import re
 import subprocess
-import unittest
 
-from mapreduce_jobs import BINARY, SOURCE, SUM, WORDS, JobTest, example, text, word_counts
+from mapreduce_jobs import SUM, WORDS, JobTest, example, text, word_counts
+from harness import BINARY, ROOT
 
 
 class Examples(JobTest):
@@ -51,9 +51,9 @@ class Examples(JobTest):
         self.assertEqual(summary["counters"], {"join": {"orders without a user": len(orders) - len(joined)}})
 
     def test_the_first_example_of_the_page(self):
-        block = re.search(r"```console\n(.*?)```", (SOURCE / "docs/data/mapreduce.md").read_text(), re.S)[1]
+        block = re.search(r"```console\n(.*?)```", (ROOT / "docs/data/mapreduce.md").read_text(), re.S)[1]
         steps = re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)", block, re.M)
-        (self.folder / "examples").symlink_to(SOURCE / "examples")
+        (self.folder / "examples").symlink_to(ROOT / "examples")
         self.assertGreater(len(steps), 2)
         for command, expected in steps:
             printed = subprocess.run(["bash", "-c", f'coterie() {{ "$0" "$@"; }}; {command}', BINARY], cwd=self.folder, env=self.environment,
@@ -128,7 +128,3 @@ class Contract(JobTest):
                                (["--address", "x"], "need --engine"), (["--timeout", "soon"], "--timeout"), (["--split-size", "99999999999T"], "1K to 1T")]:
             with self.subTest(flags):
                 self.assertIn(message, self.fails(64, "--input", "in", "--mapper", "cat", *flags))
-
-
-if __name__ == "__main__":
-    unittest.main()

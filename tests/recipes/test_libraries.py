@@ -2,21 +2,16 @@
 
 import json
 import re
-import subprocess
-import unittest
 
 import base
-import certificates
 import coterie
 from coterie.objects import library
-from harness import BINARY, PATIENCE_S, in_threads
+from harness import BINARY, PATIENCE_S, ROOT, in_threads, run_program, serve_tls
 
 
 class Libraries(base.RecipeTest):
     def run_to(self, code, *words):
-        done = subprocess.run([BINARY, *map(str, words)], capture_output=True, stdin=subprocess.DEVNULL, timeout=PATIENCE_S, check=False)
-        self.assertEqual(done.returncode, code, (words, done.stderr))
-        return done
+        return run_program(BINARY, *words, text=False, code=code)
 
     def states(self, *words):
         listed = json.loads(self.run_to(0, "recipes", *words, "--url", self.node.url(), "--json").stdout)
@@ -40,11 +35,9 @@ class Libraries(base.RecipeTest):
 
     def test_the_documented_user_can_use_its_own_objects_over_tls(self):
         cluster = self.cluster(1, start=False)
-        authority = certificates.Authority(cluster.directory)
-        cluster.flags = authority.issue("node").flags()
-        cluster.connect_with_tls(authority)
+        authority = serve_tls(cluster)
         node = cluster.start()[1]
-        page = (base.ROOT / "docs/recipes/functions.md").read_text()
+        page = (ROOT / "docs/recipes/functions.md").read_text()
         node.client().execute_command(*re.search(r"ACL SETUSER shop (.+\n)+", page)[0].split())
         admin = ["--url", node.url(), "--cacert", authority.certificate]
         shop = ["--url", node.url().replace("//", "//shop:secret@"), *admin[2:]]
@@ -69,7 +62,3 @@ class Libraries(base.RecipeTest):
         with coterie.Client(node.url(), username="shop", password="secret", ca_file=authority.certificate) as client:
             in_threads(2, lambda _: coterie.Barrier(client, "shop-a", 2).wait(PATIENCE_S))
         self.assertEqual(node.client().execute_command("ACL", "LOG"), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

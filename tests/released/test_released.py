@@ -5,17 +5,15 @@ import itertools
 import json
 import os
 import pathlib
-import subprocess
-import sys
 import tarfile
 import unittest
 
+import redis
+
+import make
+from make import harness
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
-
-import make  # noqa: E402
-from make import harness  # noqa: E402
-
 FOLDERS = sorted(path.parent for path in HERE.glob("*/expected.json"))
 
 
@@ -49,22 +47,15 @@ class Released(unittest.TestCase):
                 client.delete("visited")
                 watcher.multi()
                 watcher.incr("executed")
-                self.assertRaises(harness.redis.WatchError, watcher.execute)
+                self.assertRaises(redis.WatchError, watcher.execute)
             # And again from what this version has made of them.
             client.save()
-            cluster[1].kill()
-            cluster.start()
+            cluster.restart()
             self.check_newer_types(cluster[1], recorded)
             for name, got, want in make.expected(client):
                 self.assertEqual(got, want, name)
 
     def test_old_entries_have_the_effect_that_they_had(self):
         for cluster, expected in self.each():
-            replayed = subprocess.run([os.environ.get("COTERIE_REPLAY", "build/release/replay"),
-                                       cluster[1].data, str(expected["applied"])],
-                                      capture_output=True, text=True, check=True)
+            replayed = harness.run_program(os.environ.get("COTERIE_REPLAY", "build/release/replay"), cluster[1].data, expected["applied"], code=0)
             self.assertEqual(replayed.stdout.strip(), expected["digest"])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,10 +6,8 @@ import socket
 import subprocess
 import unittest
 
-from harness import BINARY, SANITIZER, ClusterTest, long_test, wait_until
-from heap_load import resident_bytes
+from harness import MIB, SANITIZER, ClusterTest, coterie, long_test, resident_bytes, wait_until
 
-MIB = 1 << 20
 # A jemalloc without the call that HIDDEN names.
 HIDING_LIBRARY = """
 #define _GNU_SOURCE
@@ -114,7 +112,7 @@ class SystemLimits(ClusterTest):
         self.write("memory.stat", f"anon {200 * MIB}\nsock {90 * MIB}")
         wait_until(lambda: memory(self.node, "memory_pressure") == "critical", "pressure")
         wait_until(lambda: unsent_bytes(self.node) < 10 * MIB, "the buffers to be freed")
-        wait_until(lambda: "buffers of sockets take 90 MiB" in self.node.log_text(), "the warning")
+        self.node.wait_logged("buffers of sockets take 90 MiB")
         self.assertTrue(client.set("still", "served"))
 
     def test_defragmentation_needs_only_the_batch_query(self):
@@ -126,9 +124,5 @@ class SystemLimits(ClusterTest):
     def test_a_missing_call_of_the_allocator_is_reported(self):
         call = "experimental.utilization.batch_query"
         self.start_without(call)
-        self.assertIn(call, subprocess.run([BINARY, "doctor", "--url", self.node.url()], capture_output=True, text=True).stdout)
-        wait_until(lambda: call in self.node.log_text(), "the warning")
-
-
-if __name__ == "__main__":
-    unittest.main()
+        self.assertIn(call, coterie("doctor", "--url", self.node.url()).stdout)
+        self.node.wait_logged(call)

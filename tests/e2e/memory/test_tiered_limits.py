@@ -2,18 +2,17 @@
 
 import random
 import subprocess
-import unittest
 
 import redis
 
-from harness import BINARY, ClusterTest, long_test, wait_until
+from harness import BINARY, ClusterTest, long_test, run_program, wait_until
 
 SMALL = ["--memory-limit", "128mb", "--fsync", "never"]  # a ceiling of 51 MiB
 TIERING = ["--tiering", "yes"]
 
 
 def coterie(*words):
-    return subprocess.run([BINARY, *map(str, words)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    return run_program(BINARY, *words, stderr=subprocess.STDOUT)
 
 
 def add(client, numbers, key_bytes=0, value_bytes=0):
@@ -55,7 +54,7 @@ class TieredLimits(ClusterTest):
             add(client, range(730), key_bytes=60_000)
             wait_until(lambda: client.info("memory")["memory_level"] == "nearly_full", "the level to rise")
             wait_until(lambda: client.info("memory")["used_memory"] > 0.8 * (2 << 30), "used_memory to be near maxmemory")
-            wait_until(lambda: "MiB that the memory ceiling allows" in cluster[1].log_text(), "the warning")
+            cluster[1].wait_logged("MiB that the memory ceiling allows")
             with self.assertRaisesRegex(redis.ResponseError, "memory ceiling"):
                 add(client, range(730, 1000), key_bytes=60_000)
         report = coterie("doctor", "--url", cluster[1].url()).stdout
@@ -94,7 +93,3 @@ class TieredLimits(ClusterTest):
         self.assertIn("--tiering yes", coterie("restore", "--from", cluster.directory / "backup", "--data", new[1].data).stdout)
         add(new.start()[1].client(), range(50), value_bytes=60_000)
         self.assertEqual(new[1].client().dbsize(), 1050)
-
-
-if __name__ == "__main__":
-    unittest.main()

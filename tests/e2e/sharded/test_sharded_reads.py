@@ -1,7 +1,6 @@
 """Reads, tracking and the order of pipelines in a sharded cluster (docs/develop/across-groups.md). {b} is in group 2, and {a} in group 3."""
 
 import socket
-import unittest
 
 import redis
 from harness import PATIENCE_S, ClusterTest, long_test, wait_until
@@ -76,8 +75,7 @@ class ShardedReads(ClusterTest):
         writer.execute_command("COTERIE", "SETLIMITS", "default", "ORDER", "GROUP")
         self.assertEqual(transactions_of_a_pipeline("COTERIE", "ORDER", "STRICT"), ("OK", 1))
         writer.save()
-        cluster[1].kill()
-        cluster[1].start()
+        cluster[1].restart()
         cluster.wait_ready()
         writer = connect(cluster[1])
         self.assertEqual(transactions_of_a_pipeline("COTERIE", "ORDER"), ("group", 0))
@@ -129,7 +127,3 @@ class ShardedReads(ClusterTest):
         cluster.wait_ready([follower.start()])
         connect(outsider).set("key", "new")
         self.assertIn("invalidate", tracker.ask())
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

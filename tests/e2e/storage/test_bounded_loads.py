@@ -1,8 +1,6 @@
 """Single requests that touch more cold data than a ulimit allows, and the replay of each after a kill."""
 
 import random
-import subprocess
-import unittest
 
 import redis
 
@@ -19,9 +17,7 @@ def body(number):
 class BoundedLoads(ClusterTest):
     def setUp(self):
         super().setUp()
-        self.nodes = self.cluster(1, ["--tiering", "yes"], start=False)
-        self.nodes[1].started_by = ["prlimit", "--core=0", f"--data={160 << 20}"]
-        self.nodes.start()
+        self.nodes = self.cluster(1, ["--tiering", "yes"], started_by=["prlimit", "--core=0", f"--data={160 << 20}"])
         wait_until(lambda: self.client().info("tiering")["tiering_in_force"], "tiering to be in force")
 
     def client(self):
@@ -38,10 +34,6 @@ class BoundedLoads(ClusterTest):
     def fill_hashes(self):
         self.send(("HSET", key, "version", 1, "body", body(number)) for number, key in enumerate(KEYS))
 
-    def replay(self):
-        self.nodes[1].kill()
-        self.nodes.start()
-
     def test_a_group_reads_and_claims_a_whole_stream(self):
         self.send(("XADD", "events", "*", "body", body(number)) for number in range(COUNT))
         client = self.client()
@@ -51,7 +43,7 @@ class BoundedLoads(ClusterTest):
         while client.xreadgroup("workers", "one", {"events": ">"}, count=20):
             pass
         client.xautoclaim("events", "workers", "two", 0, count=COUNT, justid=True)
-        self.replay()
+        self.nodes.restart()
         self.assertEqual(self.client().xpending("events", "workers")["consumers"], [{"name": b"two", "pending": COUNT}])
 
     def test_a_transaction_changes_all_hashes_under_a_feed(self):
@@ -59,13 +51,13 @@ class BoundedLoads(ClusterTest):
         self.send([("FEED", "CREATE", "changes", "PREFIX", "doc:", "WHOLE", 100)])
         commands = [command for key in KEYS for command in [("HINCRBY", key, "version", 1), ("EXPIRE", key, 86_400)]]
         self.assertEqual(self.send(commands, transaction=True), [2, True] * COUNT)
-        self.replay()
+        self.nodes.restart()
         self.assertEqual(self.client().xlen("changes"), COUNT)
 
     def test_all_hashes_get_a_deadline(self):
         self.fill_hashes()
         self.assertEqual(self.send(("HEXPIRE", key, 86_400, "FIELDS", 1, "version") for key in KEYS), [[1]] * COUNT)
-        self.replay()
+        self.nodes.restart()
         self.assertTrue(self.client().set("more", "data"))
         self.assertGreater(self.client().execute_command("HTTL", KEYS[7], "FIELDS", 1, "version")[0], 80_000)
         self.assertEqual(self.client().hget(KEYS[7], "body"), body(7))
@@ -73,9 +65,8 @@ class BoundedLoads(ClusterTest):
 
 class SmallestNode(ClusterTest):
     def test_a_pipeline_reads_more_than_the_cache_holds(self):
-        cluster = self.cluster(1, ["--tiering", "yes"], start=False)
-        cluster[1].started_by = ["prlimit", "--core=0", f"--data={64 << 20}"]
-        client = cluster.start()[1].client(decode_responses=False)
+        cluster = self.cluster(1, ["--tiering", "yes"], started_by=["prlimit", "--core=0", f"--data={64 << 20}"])
+        client = cluster[1].client(decode_responses=False)
         wait_until(lambda: client.info("tiering")["tiering_in_force"], "tiering to be in force")
         pipeline = client.pipeline(transaction=False)
         for number in range(300):
@@ -88,10 +79,7 @@ class FullDisk(ClusterTest):
     def test_trimming_in_several_groups_leaves_room_to_delete(self):
         cluster = self.cluster(1, ["--tiering", "yes", "--memory-limit", "200mb"], start=False, shards=3)
         node = cluster[1]
-        node.data.mkdir(parents=True)
-        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=300m", "tmpfs", str(node.data)], capture_output=True).returncode != 0:
-            self.skipTest("this machine allows no mounts")
-        self.addCleanup(subprocess.run, ["umount", "-l", str(node.data)], check=False)
+        self.mount_tmpfs(node.data, "300m")
         cluster.start()
         client, keys = node.client(socket_timeout=120), []
         with self.assertRaisesRegex(redis.ResponseError, "DISKFULL"):
@@ -106,12 +94,7 @@ class FullDisk(ClusterTest):
             transaction.execute()
         outcomes = {str(reply).split()[0] for reply in pipeline.execute(raise_on_error=False)}
         self.assertEqual(outcomes - {"DISKFULL"}, {"True"})
-        node.kill()
-        node.start()
+        node.restart()
         wait_until(lambda: node.client().delete(*keys[::2]) is not None, "keys to be deleted")
         wait_until(lambda: node.client().set("more", "data"), "writes to be taken again")
         self.assertEqual(node.client(decode_responses=False).lindex(1, -1), body(1))
-
-
-if __name__ == "__main__":
-    unittest.main()
