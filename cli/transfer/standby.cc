@@ -16,7 +16,7 @@
 #include "coterie/operate/backup/cluster_source.h"
 #include "coterie/operate/backup/moment.h"
 #include "coterie/operate/import/connection.h"
-#include "coterie/operate/standby/follower.h"
+#include "coterie/operate/standby/feeder.h"
 #include "coterie/operate/standby/roles.h"
 #include "coterie/server/connection/access/protection.h"
 
@@ -296,10 +296,10 @@ int follow_primary(Arguments arguments) {
       progress.show(fmt::format("{}: {} {}", where, verb, backup_size_text(bytes)));
   };
   catch_stop_signals();
-  const auto end = standby::Follower(*run.primary, *run.standby, std::move(options)).run();
+  const auto end = standby::Feeder(*run.primary, *run.standby, std::move(options)).run();
   progress.clear();
   if (!end) return run.failed(end.error());
-  const bool is_promoted = *end == standby::Follower::End::promoted;
+  const bool is_promoted = *end == standby::Feeder::End::promoted;
   return run.report({{"promoted", is_promoted}},
                     is_promoted
                         ? "the standby has been promoted, so following has ended"

@@ -87,7 +87,7 @@ enum class Old : uint16_t {
 
   missing_categories = 10,  // rules may name categories that only Redis has
   nogroup_for_waiters = 10,
-  offers = 10,
+  element_reservations = 10,
   pubsub_in_scripts = 10,
   tenants = 10,  // feeds are guarded by their prefixes, and users have shares of feeds and of ONCE
   time_resets = 10,
@@ -102,7 +102,7 @@ enum class Old : uint16_t {
   // All of these concern sharded clusters.
   channels_in_slots = 13,
   group_recovery = 13,
-  kept_trials = 13,  // a script across groups goes on where it has stopped
+  kept_speculations = 13,  // a script across groups goes on where it has stopped
   memory_by_need = 13,
   names_in_slots = 13,  // the records of ONCE and FENCE
   prefix_rules = 13,
@@ -132,7 +132,7 @@ enum class Old : uint16_t {
   lost_values = 18,
   whole_scans = 18,
   backlog_pops = 18,
-  ranked_locks = 18,
+  timestamped_locks = 18,
   delegated_verdicts = 18,
   standbys = 18,
   ordered_vector_sets = 18,  // a script pays only for what VRANGE and VINFO answer

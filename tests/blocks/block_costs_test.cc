@@ -284,7 +284,7 @@ TEST_F(BlockCosts, CollectionsWithTwoOrdersMoveInOnePassAndCanBeCopiedHalfWay) {
   std::vector<SlotReceiver> half_way;
   forget_counts();
   int pieces = 0;
-  for (sender.begin_round(log.state.data().keyspace); !sender.round_ended(); ++pieces) {
+  for (sender.begin_iteration(log.state.data().keyspace); !sender.iteration_ended(); ++pieces) {
     ASSERT_TRUE(receiver.take(sender.next(50'000).view(), 0, values.get()));
     ASSERT_LE(receiver.footprint().unstored, 3'000'000u);
     if (pieces % 23 == 0) half_way.push_back(receiver);
@@ -350,7 +350,7 @@ TEST_F(BlockCosts, ASlotMovesWithinTheLimitsAndItsLaterRoundsReadWhatHasChanged)
   SlotReceiver receiver(all);
   for (int round = 0; round < 2; ++round) {
     forget_counts();
-    for (sender.begin_round(log.state.data().keyspace); !sender.round_ended();) {
+    for (sender.begin_iteration(log.state.data().keyspace); !sender.iteration_ended();) {
       ASSERT_TRUE(receiver.take(sender.next(20'000).view(), 0, values.get()));
       ASSERT_LE(receiver.footprint().unstored, 1'500'000u);  // until it is large, a key stays whole
     }

@@ -80,7 +80,7 @@ class RandomCollections : public ::testing::TestWithParam<Mix> {
   }
 
   void move_slots() {
-    for (sender_.begin_round(cold_.log.state.data().keyspace); !sender_.round_ended();) {
+    for (sender_.begin_iteration(cold_.log.state.data().keyspace); !sender_.iteration_ended();) {
       ASSERT_TRUE(receiver_.take(sender_.next(20'000).view(), 0, cold_.values.get()));
       cold_.values->trim();
     }

@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
+#include "coterie/server/shard/speculation/reply_parts.h"
 
 namespace coterie::shard {
 namespace {
@@ -26,7 +26,7 @@ struct Contenders : MemoryCluster {
                              {"incrby", tag + std::to_string(client), std::to_string(client)}}),
         client);
   }
-  uint64_t transactions() { return node().lanes->counters().transactions; }
+  uint64_t transactions() { return node().queues->counters().transactions; }
 };
 
 const Words pop{"blpop", "{a}urgent", "{b}usual", "3"};
@@ -126,7 +126,7 @@ TEST(ContendedQueues, WorkersShareATransactionAndNoneTakesAJobAfterItHasLeft) {
   std::vector<node::Ticket> tickets;
   for (uint64_t client = 1; client <= 4; ++client) tickets.push_back(cluster.submit(pop, client));
   cluster.step();
-  cluster.node().lanes->cancel(tickets[1]);  // all four have just asked for their locks
+  cluster.node().queues->cancel(tickets[1]);  // all four have just asked for their locks
   std::set<char> jobs;
   for (const size_t worker : {0u, 2u, 3u}) jobs.insert(cluster.await(tickets[worker]).rbegin()[2]);
   EXPECT_EQ(jobs, (std::set{'1', '2', '3'}));
@@ -138,7 +138,8 @@ TEST(ContendedQueues, WorkersShareATransactionAndNoneTakesAJobAfterItHasLeft) {
 // Holds the lock of {b}usual, as a transaction of node 2 would.
 std::unique_ptr<Attempt> hold_usual(MemoryCluster& cluster, Waiting waiting) {
   const GroupId group = cluster.owner_of("b");
-  auto attempt = std::make_unique<Attempt>(cluster.node(2).lanes->coordinator(), group, seconds(9));
+  auto attempt =
+      std::make_unique<Attempt>(cluster.node(2).queues->coordinator(), group, seconds(9));
   std::map<GroupId, state::Lock> locks;
   locks[group].keys = {"{b}usual"};
   attempt->lock(locks, waiting, [](const Attempt::LockResult&) {});
@@ -155,25 +156,25 @@ uint64_t locks_in(MemoryCluster& cluster, std::string_view key) {
 
 TEST(RankedLocks, WaitInAllGroupsAtOnce) {
   Contenders cluster;
-  auto holder = hold_usual(cluster, Waiting::by_rank);
+  auto holder = hold_usual(cluster, Waiting::by_timestamp);
   const node::Ticket ticket = cluster.submit(script_on_both);
   cluster.settle();
   EXPECT_EQ(locks_in(cluster, "a"), 1u);
   EXPECT_EQ(locks_in(cluster, "b"), 2u);
-  const uint64_t restarts = cluster.node().lanes->counters().restarts;
+  const uint64_t restarts = cluster.node().queues->counters().restarts;
   holder.reset();
   cluster.settle();
   EXPECT_EQ(cluster.reply(ticket), ":1\r\n");
-  EXPECT_EQ(cluster.node().lanes->counters().restarts, restarts);
+  EXPECT_EQ(cluster.node().queues->counters().restarts, restarts);
 }
 
 TEST(RankedLocks, NeverWaitForATransactionWithoutARank) {
   Contenders cluster;
   auto holder = hold_usual(cluster, Waiting::in_order);
-  const uint64_t restarts = cluster.node().lanes->counters().restarts;
+  const uint64_t restarts = cluster.node().queues->counters().restarts;
   const node::Ticket ticket = cluster.submit(script_on_both);
   cluster.settle();
-  EXPECT_EQ(cluster.node().lanes->counters().restarts - restarts, 32u);
+  EXPECT_EQ(cluster.node().queues->counters().restarts - restarts, 32u);
   EXPECT_EQ(locks_in(cluster, "b"), 2u) << "in the end it takes a place in the queue";
   holder.reset();
   EXPECT_EQ(cluster.await(ticket), ":1\r\n");

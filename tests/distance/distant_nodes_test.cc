@@ -3,7 +3,7 @@
 
 #include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/shard/router/read_rounds.h"
+#include "coterie/server/shard/router/read_validation.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -126,20 +126,20 @@ TEST_F(DistantNodes, TheLeaderLeavesASlowDiskUnlessAllAreSlow) {
 }
 
 TEST(StaleRounds, AreValidatedInEveryGroup) {
-  using shard::ReadRounds;
+  using shard::ReadValidation;
   const GroupId locked(2), other(3);
-  ReadRounds rounds({{locked, {}}, {other, {}}}, shard::Moment::common);
+  ReadValidation rounds({{locked, {}}, {other, {}}}, shard::Moment::common);
   EXPECT_FALSE(rounds.may_be_stale());
   for (const GroupId group : {locked, other}) rounds.ask(group, {}, false);
   rounds.take(locked, state::RoutedOutcome{.refusal = state::Refusal::locked, .holder = 1});
   rounds.take(other, state::PartAnswer{.unchanged = true});
-  ASSERT_EQ(rounds.end_round(false), ReadRounds::Verdict::refused);
+  ASSERT_EQ(rounds.end_fanout(false), ReadValidation::Validity::refused);
   ASSERT_TRUE(rounds.may_be_stale());
   rounds.ask(locked, {.stale = true}, false);
   rounds.take(locked, state::PartAnswer{});
-  ASSERT_EQ(rounds.end_round(false), ReadRounds::Verdict::changed);
+  ASSERT_EQ(rounds.end_fanout(false), ReadValidation::Validity::changed);
   EXPECT_FALSE(rounds.may_be_stale());
-  EXPECT_EQ(rounds.parts().at(locked).stage, ReadRounds::Part::Stage::due);
+  EXPECT_EQ(rounds.parts().at(locked).stage, ReadValidation::Part::Stage::due);
 }
 
 }  // namespace

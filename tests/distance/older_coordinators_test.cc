@@ -2,8 +2,8 @@
 // they replay a log of that version. The tests play that coordinator.
 #include <gtest/gtest.h>
 
-#include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
+#include "coterie/server/shard/speculation/reply_parts.h"
 
 namespace coterie::shard {
 namespace {
@@ -40,8 +40,8 @@ struct BesideOlderNode : MemoryCluster {
   // Brings the vote of b's group to the group of {a}hits.
   void delegate() {
     for (const auto& [id, voted] : locks("b").all()) {
-      const state::Delegate operation{id, state::decode_staged_part(voted.parts).terms};
-      send_staging(node(), owner_of("a"), operation, [](const Reply&) {});
+      const state::Delegate operation{id, state::decode_prepared_part(voted.parts).terms};
+      send_parallel_commit(node(), owner_of("a"), operation, [](const Reply&) {});
     }
     settle();
   }
@@ -49,11 +49,11 @@ struct BesideOlderNode : MemoryCluster {
   // Takes shared locks on the empty queue {a}urgent, with the group of {b}usual as their home.
   std::unique_ptr<Attempt> keep_urgent_empty() {
     auto attempt =
-        std::make_unique<Attempt>(node().lanes->coordinator(), owner_of("b"), seconds(1));
+        std::make_unique<Attempt>(node().queues->coordinator(), owner_of("b"), seconds(1));
     std::map<GroupId, state::Lock> asked;
     asked[owner_of("a")].keys = {"{a}urgent"};
     asked[owner_of("a")].shared = asked[owner_of("b")].shared = true;
-    attempt->lock(asked, Waiting::by_rank, [](const Attempt::LockResult&) {});
+    attempt->lock(asked, Waiting::by_timestamp, [](const Attempt::LockResult&) {});
     settle();
     return attempt;
   }
@@ -64,7 +64,7 @@ struct BesideOlderNode : MemoryCluster {
     terms.locks = locks;
     terms.time_ms = time_ms;
     const Payload header = state::encode(
-        state::RoutedHeader{.catalog = node().lanes->coordinator().catalog(), .pop = terms});
+        state::RoutedHeader{.catalog = node().queues->coordinator().catalog(), .pop = terms});
     const std::string command = state::encoded({"blpop", "{a}urgent", "{b}usual", "{b}last", "3"});
     const std::string_view args[] = {header.view(), command};
     std::string result;

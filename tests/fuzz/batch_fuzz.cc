@@ -25,7 +25,7 @@ void check_views(std::string_view bytes) {
     encode_command(again, command->command(), command->db(), args);
     COTERIE_ASSERT(CommandView::check(again.view()).has_value());
   }
-  if (const auto block = BlockView::check(bytes)) {
+  if (const auto block = SectionView::check(bytes)) {
     uint64_t count = 0, next = block->header().first_number;
     block->each([&](uint64_t number, const CommandView&) {
       COTERIE_ASSERT(number == next);
@@ -41,8 +41,8 @@ State with_session() {
   const std::string_view args[] = {"1", "000000000000000000000000000000aa", "1"};
   PayloadBuilder command, body;
   encode_command(command, number::open_session, 0, args);
-  encode_block_header(body, {.session = {}, .first_number = 1, .acknowledged = 0, .count = 1},
-                      command.size());
+  encode_section_header(body, {.session = {}, .first_number = 1, .acknowledged = 0, .count = 1},
+                        command.size());
   body.append(command.view());
   State state;
   ApplyEffects effects;
@@ -90,7 +90,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       if (!command) break;
       rest.remove_prefix(command->size_bytes());
     }
-    encode_block_header(
+    encode_section_header(
         body, {.session = SessionId(1), .first_number = 1, .acknowledged = 0, .count = count},
         bytes.size());
     body.append(bytes);

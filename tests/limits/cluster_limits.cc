@@ -7,13 +7,13 @@
 
 #include "cli/local/supervisor.h"
 #include "cli/serve/serve_options.h"
-#include "coterie/server/connection/followers/followers.h"
+#include "coterie/server/connection/sync_clients/sync_clients.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/log/snapshot.h"
 #include "coterie/server/node/messages/shards.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
+#include "coterie/server/shard/speculation/transaction_speculation.h"
 #include "coterie/server/state/data/drains.h"
 #include "coterie/server/state/keyspace/prefix_rules.h"
 #include "coterie/server/state/state.h"
@@ -185,7 +185,7 @@ Section transfers() {
        {"a standby of a standby", "not possible", "a primary can have several standbys",
         "Following.test_mistakes_change_nothing"},
        {"Redis servers that [follow](../operate/followers.md) one node",
-        count(server::Followers::followers_max), "", "Settings.test_followers"},
+        count(server::SyncClients::sync_clients_max), "", "Settings.test_followers"},
        {"following a cluster with several data groups", "not possible",
         "one Redis follows one group", "Redis7.test_sharding_ends_it_with_a_reason"}}};
 }

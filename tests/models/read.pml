@@ -1,4 +1,4 @@
-/* A read across groups that takes no locks (coterie/server/shard/router/read_rounds.h).
+/* A read across groups that takes no locks (coterie/server/shard/router/read_validation.h).
 
    Each group has one key of the reader. Writers set, delete and expire it, write other keys, and run a transaction on the first two groups.
    That is acknowledged at its decision, and each group applies it later, with the revision that it had when it locked the key. The reader

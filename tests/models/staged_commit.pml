@@ -1,4 +1,4 @@
-/* Transactions that take one commit (docs/internals/transactions.md). The operations are those of state/sharding/staging.h.
+/* Transactions that take one commit (docs/internals/transactions.md). The operations are those of state/sharding/parallel_commit.h.
 
    Each of two groups has one key, and two transactions increment both. Transaction 0 has the lower rank, so transaction 1 may wait for it.
    Faults strike one of them: its coordinator dies or loses patience, or a resolver suspects it wrongly.

@@ -1,4 +1,4 @@
-// The planted bugs of offers (server/state/offers.h). Without them the same schedules pass in
+// The planted bugs of offers (server/state/element_reservations.h). Without them the same schedules pass in
 // gone_clients_test.cc.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

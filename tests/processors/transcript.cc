@@ -52,12 +52,12 @@ class Transcript {
     return replies;
   }
 
-  ApplyEffects apply(BlockHeader header, uint16_t command,
+  ApplyEffects apply(SectionHeader header, uint16_t command,
                      std::span<const std::string_view> arguments) {
     PayloadBuilder encoded, block;
     encode_command(encoded, command, 0, arguments);
     header.count = 1;
-    encode_block_header(block, header, encoded.view().size());
+    encode_section_header(block, header, encoded.view().size());
     block.append(encoded.view());
     ApplyEffects effects;
     state_.apply(make_entry({.group = GroupId(1),

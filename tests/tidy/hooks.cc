@@ -12,15 +12,15 @@ constexpr std::string_view places_of_hooks[] = {
     // Consensus
     "raft/", "node/group/", "node/messages/roster.", "node/control/control_",
     "node/replica/read_leases.", "node/replica/successor_vote.", "node/replica/witness.",
-    "shard/groups/group_rest.", "shard/groups/node_beats.", "shard/groups/reconciler.",
+    "shard/groups/group_quiescence.", "shard/groups/node_heartbeats.", "shard/groups/reconciler.",
     // Durability
     "log/", "journal/", "node/replica/snapshotter.", "node/snapshots/snapshots.",
     "node/eventual/backlog.", "node/tiering/value_files.", "node/tiering/value_store.",
     // Commits
     "node/requests/session.", "node/replica/proposal_queue.", "shard/router/coordinator.",
-    "shard/router/resolver.", "shard/router/settlements.", "shard/router/parallel_commit.",
+    "shard/router/resolver.", "shard/router/pending_commits.", "shard/router/parallel_commit.",
     "shard/router/two_phase_commit.", "state/group_executor_locks.",
-    "state/group_executor_staging."};
+    "state/group_executor_parallel_commit."};
 
 bool may_have_hooks(const std::string& path) {
   return path.starts_with("coterie/base/mutant") ||

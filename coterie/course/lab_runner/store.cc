@@ -17,13 +17,13 @@ namespace {
 
 constexpr int64_t first_ms = 1;
 
-std::string block_of(const state::BlockHeader& about, uint16_t command,
+std::string block_of(const state::SectionHeader& about, uint16_t command,
                      std::span<const std::string_view> args) {
   PayloadBuilder encoded, block;
   state::encode_command(encoded, command, 0, args);
-  state::BlockHeader header = about;
+  state::SectionHeader header = about;
   header.count = 1;
-  state::encode_block_header(block, header, encoded.size());
+  state::encode_section_header(block, header, encoded.size());
   block.append(encoded.view());
   return std::string(block.view());
 }

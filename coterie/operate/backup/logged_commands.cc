@@ -3,7 +3,7 @@
 
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/eventual_write.h"
-#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 
 namespace coterie::backup {
 
@@ -46,7 +46,7 @@ void visit_commands_of(const state::CommandView& request, const CommandVisitor& 
   }
   const uint16_t number = request.command();
   const bool holds_others = number == state::number::exec || number == state::number::routed ||
-                            number == state::number::staging;
+                            number == state::number::parallel_commit;
   holds_others&& request.argc() >= 2 ? visit_sequence(request.arg(1), visit, depth)
                                      : visit(request);
 }
@@ -57,7 +57,7 @@ void each_logged_command(const Entry& entry,
                          const std::function<void(const state::CommandView&)>& visit) {
   if (entry.kind != EntryKind::commands) return;
   // What follows a malformed block is not applied either.
-  (void)state::each_block(entry.body().view(), [&](const state::BlockView& block) {
+  (void)state::each_section(entry.body().view(), [&](const state::SectionView& block) {
     block.each(
         [&](uint64_t, const state::CommandView& request) { visit_commands_of(request, visit, 0); });
   });

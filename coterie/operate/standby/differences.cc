@@ -84,9 +84,9 @@ Differences::Differences(const Groups& held)
     : keys_(frozen_copy_of(held)), feeds_(feeds_of(held)) {}
 
 Result<void> Differences::write(const Groups& next, const CommandSink& sink) {
-  keys_.begin_round(frozen_copy_of(next));
+  keys_.begin_iteration(frozen_copy_of(next));
   std::erase_if(names_, [&](const auto& one) { return !next.contains(one.first); });
-  for (const auto& [group, state] : next) names_[group].begin_round(state.data());
+  for (const auto& [group, state] : next) names_[group].begin_iteration(state.data());
   const std::vector<state::Feed> old_feeds = std::exchange(feeds_, feeds_of(next));
   const state::StateData& control = next.at(state::control_group).data();
   if (!catalog_ || !catalog_->describes(control)) {
@@ -112,7 +112,7 @@ Result<void> Differences::write(const Groups& next, const CommandSink& sink) {
 Result<void> Differences::write_keys(const CommandSink& sink) {
   resp::ReplyParser parser({.reply_bytes_max = SIZE_MAX});
   Words words;
-  while (!keys_.round_ended()) {
+  while (!keys_.iteration_ended()) {
     parser.feed(keys_.next(work_at_a_time).view());
     for (;;) {
       COTERIE_TRY(command, parser.next());
@@ -138,7 +138,7 @@ Result<void> Differences::write_catalog(const CommandSink& sink) const {
 
 Result<void> Differences::write_names(const CommandSink& sink) {
   for (auto& [group, sender] : names_) {
-    while (!sender.round_ended()) {
+    while (!sender.iteration_ended()) {
       const Payload piece = sender.next(work_at_a_time);
       if (!piece.empty()) COTERIE_CHECK(sink(0, Words{"standby-names", piece.view()}));
     }

@@ -1,6 +1,6 @@
 // Makes the commands that take a standby from one moment of its primary to the next. It compares the two
 // moments, so it does not matter which commands, scripts or slot moves lie between them. What they share in
-// memory is passed over, and a round costs about as much as the changes did.
+// memory is passed over, and an iteration costs about as much as the changes did.
 #pragma once
 
 #include <functional>

@@ -11,7 +11,7 @@
 #include <gmock/gmock.h>
 
 #include "coterie/operate/backup/sharded_source_for_test.h"
-#include "coterie/operate/standby/follower.h"
+#include "coterie/operate/standby/feeder.h"
 #include "coterie/operate/standby/roles.h"
 #include "coterie/server/state/testing/visible_data.h"
 
@@ -136,14 +136,14 @@ struct Program {
         standby("the standby", to, seconds(3)),
         follower(primary, standby, options) {}
 
-  Result<void> round() {
+  Result<void> iteration() {
     COTERIE_CHECK(primary.connect());
     COTERIE_CHECK(standby.connect());
-    return follower.round();
+    return follower.iteration();
   }
 
   ClusterLink primary, standby;
-  Follower follower;
+  Feeder follower;
 };
 
 // Sets two keys of different groups to 1, 2, 3 and so on, whenever the region's time passes.

@@ -20,7 +20,7 @@ struct Switched {
   // These nodes of the primary have not answered, so their backlogs of EVENTUAL may hold writes.
   std::vector<std::string> silent_nodes = {};
 };
-// Stops the primary's writers, waits until a running Follower has copied the last write, and promotes the
+// Stops the primary's writers, waits until a running Feeder has copied the last write, and promotes the
 // standby. The old primary is then a standby of the new one. If the follower does not catch up within the
 // patience, the primary takes writes again.
 Result<Switched> switch_roles(ClusterLink& primary, ClusterLink& standby);

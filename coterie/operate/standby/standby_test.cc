@@ -28,13 +28,13 @@ class Standby : public ::testing::TestWithParam<Shape> {
     ASSERT_EQ(create_standby(program.primary, program.standby, false), true);
   }
   static void catch_up(Program& program) {
-    const Result<void> done = program.round();
+    const Result<void> done = program.iteration();
     ASSERT_TRUE(done) << done.error().message;
   }
   // With a follower that does a round whenever the switch waits.
   static Result<Switched> switch_from(Region& from, Region& to) {
     Program following(from, to), switching(from, to);
-    to.while_waiting = [&] { from.wait(milliseconds(10)), (void)following.round(); };
+    to.while_waiting = [&] { from.wait(milliseconds(10)), (void)following.iteration(); };
     Result<Switched> done = switch_roles(switching.primary, switching.standby);
     to.while_waiting = nullptr;
     return done;
@@ -93,14 +93,14 @@ TEST_P(Standby, HoldsOneMomentOfThePrimaryWhateverFails) {
     if (round % 20 == 10) east.reshard(round == 10 ? 4 : 2);
     if (chance.chance(0.05)) restart_a_node(chance.chance(0.5) ? east : west);
     const int64_t acknowledged = writer.acknowledged;
-    const Result<void> done = program->round();
+    const Result<void> done = program->iteration();
     EXPECT_TRUE(!done || pair_in(west) >= acknowledged) << "it lacks an acknowledged write";
     EXPECT_TRUE(done || done.error().fault == Fault::timed_out) << done.error().message;
   }
   writer.stop();
   east.loss = west.loss = 0;
   ASSERT_TRUE(east.cluster.settles());
-  if (!program->round()) catch_up(*program);
+  if (!program->iteration()) catch_up(*program);
   EXPECT_THAT(west.data(), ContainerEq(east.data()));
   EXPECT_GT(writer.acknowledged, 60);
   EXPECT_GT(divided_rounds, 0u);
@@ -112,14 +112,14 @@ TEST_P(Standby, GetsOnlyTheDifferencesAfterARestartOrALongOutage) {
   catch_up(first);
   west.step_bytes = west.snapshots = east.snapshots = 0;
   catch_up(second);
-  EXPECT_EQ(error_of(first.round()).fault, Fault::not_found);
+  EXPECT_EQ(error_of(first.iteration()).fault, Fault::not_found);
 
   east.is_cut_off = true;
-  EXPECT_FALSE(second.round());
+  EXPECT_FALSE(second.iteration());
   for (int i = 0; i < 150; ++i) east.run({"set", "filler", std::string(20'000, 'f')});
   east.run({"del", "filler", "key1"});
   east.is_cut_off = false;
-  EXPECT_THAT(error_of(second.round()).message, HasSubstr("its data are read again"));
+  EXPECT_THAT(error_of(second.iteration()).message, HasSubstr("its data are read again"));
   catch_up(second);
   EXPECT_EQ(east.snapshots, 2u);
   EXPECT_EQ(west.snapshots, 1u);
@@ -275,7 +275,7 @@ TEST_P(Standby, AnInterruptedSwitchGoesOnOnlyInItsOwnDirection) {
   catch_up(killed);
   east.run({"set", "last", "write"});
   ASSERT_TRUE(killed.primary.stop_for(killed.standby.cluster(), state::draining_owner_prefix, ""));
-  EXPECT_THAT(error_of(backwards.round()).message, HasSubstr("it is a standby itself"));
+  EXPECT_THAT(error_of(backwards.iteration()).message, HasSubstr("it is a standby itself"));
   EXPECT_THAT(error_of(switch_from(west, east)).message, HasSubstr("the other direction"));
   EXPECT_FALSE(switch_from(east, west).value().was_done);
   EXPECT_EQ(west.run({"append", "last", "!"}).integer, 6);
@@ -289,8 +289,8 @@ TEST_P(Standby, AForcedPromotionOutranksThePrimaryThatLivesOn) {
   east.run({"once", "client", "1", "set", "lost", "1"});
   EXPECT_TRUE(promote_standby(promoting.standby).value().position.is_consistent);
   EXPECT_GT(new_token(west), token);
-  EXPECT_EQ(error_of(following.round()).fault, Fault::not_found);
-  EXPECT_EQ(error_of(Program(east, west).round()).fault, Fault::not_found);
+  EXPECT_EQ(error_of(following.iteration()).fault, Fault::not_found);
+  EXPECT_EQ(error_of(Program(east, west).iteration()).fault, Fault::not_found);
   EXPECT_TRUE(west.run({"get", "lost"}).is_null());
 
   // The old primary forgets what was lost, also the reply.
@@ -307,10 +307,10 @@ TEST(StandbyOfManyGroups, ReadsTheLogsOfAllGroupsTogether) {
   Region east{1, 8}, west{2, 0};
   Program program(east, west);
   ASSERT_EQ(create_standby(program.primary, program.standby, false), true);
-  ASSERT_TRUE(program.round());
+  ASSERT_TRUE(program.iteration());
   for (int i = 0; i < 50; ++i) east.run({"set", fmt::format("key{}", i), "v"});
   east.round_trips = 0;
-  ASSERT_TRUE(program.round());
+  ASSERT_TRUE(program.iteration());
   EXPECT_LE(east.round_trips, 3u);  // ten or more, if each group took its own
   EXPECT_THAT(west.data(), ContainerEq(east.data()));
 }

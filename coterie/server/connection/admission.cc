@@ -37,12 +37,12 @@ using state::CommandDefinition;
 
 Admission refused(Client& client, std::string_view error) {
   refuse_request(client, error);
-  return {Verdict::refused};
+  return {Disposition::refused};
 }
 
 Admission held_for(Client& client, Wait reason) {
   client.wait_for(reason);
-  return {Verdict::held};
+  return {Disposition::held};
 }
 
 // Refuses, and counts it among the command's rejected calls. An EXEC ends the transaction even so.
@@ -61,7 +61,7 @@ Admission refused_as_unknown(Client& client, Words words) {
   if (same_word(words[0], "post") || same_word(words[0], "host:")) {
     COTERIE_COVERAGE_MARK("HTTP is sent to the port for clients");
     client.close_after_replies();
-    return {Verdict::refused};
+    return {Disposition::refused};
   }
   return refused(client, unknown_command_error(words));
 }
@@ -134,7 +134,7 @@ Admission admit_to_transaction(Services& services, Client& client, const Command
     return rejected(services, client, command,
                     state::out_of_memory_error(services.view().snapshot()->data()));
   }
-  return {Verdict::queue, &command};
+  return {Disposition::queue, &command};
 }
 
 // What can be known of the commands within ONCE and FENCE is checked before the log, with the
@@ -157,15 +157,15 @@ std::optional<Admission> admit_login(Services& services, Client& client,
                                      const CommandDefinition& command) {
   Logins& logins = services.logins();
   const Progress progress = logins.starting() ? logins.readiness(client, command) : Progress{};
-  if (progress.held) return Admission{Verdict::held};
+  if (progress.held) return Admission{Disposition::held};
   if (!progress.error.empty()) return rejected(services, client, command, progress.error);
   const ClientInfo& info = client.info();
-  if (!info.authenticated && logins.holds_input(client)) return Admission{Verdict::held};
+  if (!info.authenticated && logins.holds_input(client)) return Admission{Disposition::held};
   if (info.authenticated) return std::nullopt;
   const std::string refusal = logins.log_in_implicitly(client);
   if (info.authenticated) return std::nullopt;
   if (logins.is_closed_to(info.remote)) {
-    if (logins.starting() && logins.awaits_refresh(client)) return Admission{Verdict::held};
+    if (logins.starting() && logins.awaits_refresh(client)) return Admission{Disposition::held};
     client.close_after_replies();
     return refused(client, protected_mode_error);
   }
@@ -180,7 +180,7 @@ std::optional<Admission> admit_user(Services& services, Client& client,
                                     const CommandDefinition& command, Words words) {
   // Only this node checks an administrative command, so it first learns of revocations.
   if (command.has(flag_admin) && services.logins().awaits_refresh(client))
-    return Admission{Verdict::held};
+    return Admission{Disposition::held};
   const state::Account& account = *client.info().account;
   const bool queued = client.transaction().active();
   // The state checks a read anyway. A write is checked here too, to keep refused ones out of the log.
@@ -191,7 +191,7 @@ std::optional<Admission> admit_user(Services& services, Client& client,
   std::optional<state::DeniedRequest> denial = denial_of(services, account, command, words);
   if (!denial) return std::nullopt;
   // The permission may just have been granted through another node.
-  if (services.logins().awaits_refresh(client)) return Admission{Verdict::held};
+  if (services.logins().awaits_refresh(client)) return Admission{Disposition::held};
   if (queued) denial->context = state::DeniedRequest::Context::multi;
   if (!local_part(command).has(local_denied_quietly)) services.permissions().deny(&client, *denial);
   return rejected(services, client, command, denial->error);
@@ -204,7 +204,7 @@ std::optional<Admission> admit_to_limits(Services& services, Client& client,
   Tenants& tenants = services.tenants();
   const std::string error = tenants.user_refusal(client, client.info().user);
   if (error.empty() && tenants.may_request(client)) return std::nullopt;
-  if (error.empty()) return Admission{Verdict::held};
+  if (error.empty()) return Admission{Disposition::held};
   client.close_after_replies();
   return rejected(services, client, command, error);
 }
@@ -230,7 +230,7 @@ std::optional<Admission> admit_beside_import(Services& services, Client& client,
                                                         : shows_data(command);
   if (!shows || client.info().reads_import) return std::nullopt;
   // It may just have ended through another node.
-  if (services.logins().awaits_refresh(client)) return Admission{Verdict::held};
+  if (services.logins().awaits_refresh(client)) return Admission{Disposition::held};
   return rejected(services, client, command, importing_error);
 }
 
@@ -241,7 +241,7 @@ std::optional<Admission> admit_to_old_data(Services& services, Client& client,
   if (!services.view().freshness().has_old_data ||
       (!needs_data(command) && !command.has(flag_runs_transaction)))
     return std::nullopt;
-  if (services.logins().awaits_refresh(client)) return Admission{Verdict::held};
+  if (services.logins().awaits_refresh(client)) return Admission{Disposition::held};
   return rejected(services, client, command,
                   "LOADING not executed: the data are from a version before 0.5, and are served "
                   "when a majority of the nodes has upgraded them");
@@ -277,10 +277,10 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
   if (is_loading_import(services.view().catalog())) [[unlikely]] {
     if (const auto stop = admit_beside_import(services, client, command)) return *stop;
   }
-  Admission admission{Verdict::execute, &command};
+  Admission admission{Disposition::execute, &command};
   if (client.transaction().active() && !command.has(flag_runs_in_multi))
     admission = admit_to_transaction(services, client, command, args);
-  if (admission.verdict == Verdict::refused) return admission;
+  if (admission.disposition == Disposition::refused) return admission;
   if (state::holds_a_command(command)) {
     const std::string error = nested_error(services.commands(), command, words);
     if (!error.empty()) return refused(client, error);
@@ -308,7 +308,7 @@ Admission admit(Services& services, Client& client, Words words) {
   if (client.outbox().withholds() && (named == nullptr || !named->has(flag_changes_subscriptions)))
     return held_for(client, Wait::subscriptions);
   if (client.info().share != nullptr && !services.tenants().may_request(client))
-    return {Verdict::held};
+    return {Disposition::held};
   if (named == nullptr) return refused_as_unknown(client, words);
   if (!state::arity_fits(*named, words.size()))
     return rejected(services, client, *named, wrong_arity_error(named->name));

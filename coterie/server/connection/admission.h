@@ -21,7 +21,7 @@ namespace coterie::server {
 
 class Services;
 
-enum class Verdict : uint8_t {
+enum class Disposition : uint8_t {
   execute,
   queue,    // in the client's transaction
   refused,  // it has been answered with an error, or the connection is being closed
@@ -29,7 +29,7 @@ enum class Verdict : uint8_t {
 };
 
 struct Admission {
-  Verdict verdict;
+  Disposition disposition;
   // With `execute` and `queue`: the command, or the subcommand, that the request names.
   const state::CommandDefinition* command = nullptr;
 };

@@ -12,11 +12,11 @@
 #include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/clients/rdb_transfer.h"
 #include "coterie/server/connection/dispatch.h"
-#include "coterie/server/connection/followers/followers.h"
 #include "coterie/server/connection/pubsub/tracking.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/reply_plans.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/connection/sync_clients/sync_clients.h"
 
 namespace coterie::server {
 
@@ -269,9 +269,9 @@ void Connection::process() {
 }
 
 Outcome Connection::execute(Words words) {
-  const auto [verdict, command] = admit(services_, *this, words);
-  switch (verdict) {
-    case Verdict::execute: {
+  const auto [disposition, command] = admit(services_, *this, words);
+  switch (disposition) {
+    case Disposition::execute: {
       if (command->has(state::flag_runs_transaction)) note_transaction_output();
       pipeline_.begin_timing(*command);
       const Outcome outcome = services_.settings().audit == nullptr
@@ -280,12 +280,12 @@ Outcome Connection::execute(Words words) {
       pipeline_.end_timing(outcome == Outcome::done);
       return outcome;
     }
-    case Verdict::queue:
+    case Disposition::queue:
       queue_in_transaction(services_, *this, *command, words);
       return Outcome::done;
-    case Verdict::refused:
+    case Disposition::refused:
       return Outcome::done;
-    case Verdict::held:
+    case Disposition::held:
       break;
   }
   return Outcome::held;

@@ -1,8 +1,7 @@
 // A model of Redis follows a simulated cluster through random commands and faults.
-#include "coterie/server/connection/followers/followers.h"
-
 #include <gmock/gmock.h>
 
+#include "coterie/server/connection/sync_clients/sync_clients.h"
 #include "coterie/server/connection/testing/followed_cluster.h"
 #include "coterie/server/state/testing/large_values.h"
 #include "coterie/server/state/testing/random_log.h"

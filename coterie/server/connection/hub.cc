@@ -11,11 +11,11 @@
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/client_commands.h"
 #include "coterie/server/connection/commands/migration.h"
-#include "coterie/server/connection/followers/followers.h"
 #include "coterie/server/connection/pubsub/pubsub.h"
 #include "coterie/server/connection/pubsub/redirects.h"
 #include "coterie/server/connection/pubsub/tracking.h"
 #include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/sync_clients/sync_clients.h"
 #include "coterie/server/connection/topology/drain.h"
 
 namespace coterie::server {

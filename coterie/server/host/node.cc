@@ -17,7 +17,7 @@
 namespace coterie::node {
 
 namespace {
-constexpr uint64_t lane_of_backlog = uint64_t{1} << 62;     // no connection has this number
+constexpr uint64_t queue_of_backlog = uint64_t{1} << 62;    // no connection has this number
 constexpr Duration usual_drain_time = milliseconds(1'500);  // for the commands under way at a stop
 void append_answers(Group::Answers& all, Group::Answers more) {
   if (all.empty()) return all.swap(more);
@@ -48,7 +48,7 @@ Node::Node(std::unique_ptr<journal::JournaledWorld> storage,
       router_(std::make_unique<shard::Router>(*groups_, *tickets_, *replica_waits_,
                                               router_options(control_, clients))),
       backups_(std::make_unique<shard::ClusterBackups>(
-          *groups_, router_->lanes().coordinator(), router_->lanes().options(),
+          *groups_, router_->queues().coordinator(), router_->queues().options(),
           control_.options().replica.snapshot_step_bytes_max)),
       erasures_(std::make_unique<Erasures>(control_, *groups_, storage_->disk().journal())) {
   held_[state::control_group] = std::move(control);
@@ -70,7 +70,7 @@ Node::Node(std::unique_ptr<journal::JournaledWorld> storage,
   listen_to_paths();
 }
 
-Node::~Node() { router_->lanes().coordinator().close(); }
+Node::~Node() { router_->queues().coordinator().close(); }
 
 Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions options,
                                           ClientSink& clients) {
@@ -94,11 +94,12 @@ Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions optio
 
 void Node::start_sharding(bool was_running) {
   if (sharding_ || groups_->map() == nullptr) return;
-  router_->lanes().set_run(world_.entropy());
-  sharding_ = std::make_unique<shard::Sharding>(world_, *groups_, router_->lanes(), was_running);
+  router_->queues().set_run(world_.entropy());
+  sharding_ = std::make_unique<shard::Sharding>(world_, *groups_, router_->queues(), was_running);
   control_.eventual_writes().route_by([this](Ticket ticket, const state::CommandDefinition& command,
                                              std::span<const std::string_view> args) {
-    router_->lanes().submit({ticket, GroupRequest::Way::log, &command, 0, args}, {lane_of_backlog});
+    router_->queues().submit({ticket, GroupRequest::Way::log, &command, 0, args},
+                             {queue_of_backlog});
   });
   router_->relay_subscribers_by(sharding_->subscribers);
 }
@@ -178,7 +179,7 @@ void Node::listen_to_paths() {
   PeerPaths::Owner owner;
   owner.on_frame = [this](NodeId from, Payload frame) {
     if (has_envelope(frame)) return groups_->on_frame(from, std::move(frame));
-    if (sharding_ && shard::is_busy_sign(frame)) groups_->excuses().on_peer_busy(from);
+    if (sharding_ && shard::is_busy_sign(frame)) groups_->extensions().on_peer_busy(from);
     control_.on_frame(from, frame);
   };
   // The control group comes first, because nothing counts before its Hello.
@@ -190,7 +191,7 @@ void Node::listen_to_paths() {
     const Hello* hello = control_.hello_of(peer);
     if (hello == nullptr) return;
     for (const auto& [id, group] : held_) group->on_slow_link(peer, hello->wall);
-    groups_->excuses().on_slow_link(peer);
+    groups_->extensions().on_slow_link(peer);
   };
   owner.sync_times = &sync_times();
   owner.peers = [this] { return control_.peers(); };
@@ -207,7 +208,7 @@ void Node::end_turn() {
   if (stop_ == Stop::none) erasures_->turn(world_.now().monotonic);
   if (stop_ == Stop::none && control_.options().replica.resets_time) {
     clock_watch_.look(*groups_, [this](GroupId group) {
-      router_->lanes().coordinator().send_catalog(group, [](const Reply& /*reply*/) {});
+      router_->queues().coordinator().send_catalog(group, [](const Reply& /*reply*/) {});
     });
   }
   work_across_groups();
@@ -227,7 +228,7 @@ void Node::work_across_groups() {
     sharding_->turn(world_.now().monotonic);
   }
   backups_->turn();
-  router_->lanes().turn();
+  router_->queues().turn();
 }
 
 void Node::run_groups() {
@@ -235,13 +236,13 @@ void Node::run_groups() {
   Group::Answers replies = control_.run_turn();
   follow_map();  // it may have come in the entries that these replies are from
   groups_->take_control_replies(replies);
-  router_->lanes().on_replies(replies);
+  router_->queues().on_replies(replies);
   append_answers(answers_, std::move(replies));
   groups_->take_replies();
 }
 
 void Node::answer_clients() {
-  append_answers(answers_, router_->lanes().take_answers());
+  append_answers(answers_, router_->queues().take_answers());
   if (sharding_) sharding_->take_answers(answers_);
   if (control_.eventual_writes().has_work()) control_.eventual_writes().take_own_reply(answers_);
   append_answers(answers_, backups_->take_answers());
@@ -265,13 +266,13 @@ Instant Node::sync_logs() {
 
 void Node::send_and_sync() {
   Instant next = std::min({groups_->finish_turn(), sync_logs(), placement_->next_deadline(),
-                           router_->lanes().next_deadline(), replica_waits_->next_deadline(),
+                           router_->queues().next_deadline(), replica_waits_->next_deadline(),
                            backups_->next_deadline()});
   own_world_->network().end_turn(sharding_ && control_.has(Feature::baseline));
   if (sharding_) next = std::min(next, sharding_->next_deadline());
   if (stop_ == Stop::none) next = std::min(next, erasures_->next_deadline());
   if (stop_ == Stop::draining) next = std::min(next, drain_until_);
-  if (router_->lanes().has_work() || next <= world_.now().monotonic) return world_.want_turn();
+  if (router_->queues().has_work() || next <= world_.now().monotonic) return world_.want_turn();
   if (governor_) next = std::min(next, governor_->next_deadline());
   world_.wake_at(std::min(next, control_.wakes_at()));
 }
@@ -297,7 +298,7 @@ void Node::hurry() {
 void Node::drive_shut_down() {
   if (stop_ == Stop::draining) {
     const bool idle =
-        router_->lanes().idle() && (!sharding_ || sharding_->mover.idle()) && groups_->idle();
+        router_->queues().idle() && (!sharding_ || sharding_->mover.idle()) && groups_->idle();
     if (!idle && !hurried_ && world_.now().monotonic < drain_until_) return;
     stop_ = Stop::closing;
     groups_->stop_calling();

@@ -28,7 +28,7 @@ void add_saves(SaveStatus& all, const SaveStatus& one) {
   all.changes += one.changes;
   all.damaged_files += one.damaged_files;
   all.replaced_files += one.replaced_files;
-  all.scrub_rounds += one.scrub_rounds;
+  all.scrub_passes += one.scrub_passes;
   all.failed = all.failed || one.failed;
   all.running_for = std::max(all.running_for, one.running_for);
 }
@@ -154,7 +154,7 @@ NodeStatus Node::status() const {
   if (governor_) governor_->add_to(status.memory);
   status.not_ready_reason = not_ready_reason();
   status.ready = status.not_ready_reason.empty();
-  status.waiting += router_->lanes().waiting() + replica_waits_->waiting();
+  status.waiting += router_->queues().waiting() + replica_waits_->waiting();
   status.sync_times = sync_times();
   status.erasure = erasures_->status();
   // A detour must not hide a broken link from the operator.

@@ -16,7 +16,7 @@ constexpr uint64_t journal_bytes_min = 64u << 10;
 constexpr uint64_t free_journals_min = 32;
 // Writing more than this twice costs more than a sync.
 constexpr uint64_t shared_bytes_max = 64u << 10;
-// A lone append takes along no more than this, because the next round waits for it.
+// A lone append takes along no more than this, because the next cycle waits for it.
 constexpr uint64_t taken_along_bytes_max = 16u << 10;
 constexpr uint64_t held_bytes_max = 768u << 10;  // for one segment
 constexpr Duration quiet_time = seconds(5);
@@ -97,9 +97,9 @@ Instant Journal::end_turn() {
   if (failed_) return Instant::never();
   if (phase_ == Phase::open && (closing_ || has_old_bytes())) phase_ = Phase::draining;
   const Instant now = world_.now().monotonic;
-  if (!in_round_ && !waiting_.empty()) {
-    begin_round();
-  } else if (waiting_.size() == 1 && round_.size() <= 1 && syncs_.under_way() == 1) {
+  if (!in_cycle_ && !waiting_.empty()) {
+    begin_cycle();
+  } else if (waiting_.size() == 1 && cycle_.size() <= 1 && syncs_.under_way() == 1) {
     // Waiting would hardly save a sync, and could double the time of a commit across two groups.
     COTERIE_COVERAGE_MARK("journal: a lone append bypasses the round under way");
     write_directly(std::move(std::exchange(waiting_, {})[0]));
@@ -108,37 +108,37 @@ Instant Journal::end_turn() {
   if (phase_ == Phase::open) return tend_held(now);
   if (phase_ == Phase::draining) {
     for (const auto& segment : holding_) write_back(segment);
-    if (holding_.empty() && !in_round_) remove();
+    if (holding_.empty() && !in_cycle_) remove();
   }
   return Instant::never();
 }
 
-void Journal::begin_round() {
-  COTERIE_ASSERT(round_.empty());
+void Journal::begin_cycle() {
+  COTERIE_ASSERT(cycle_.empty());
   for (Append& append : std::exchange(waiting_, {}))
-    may_share(append) ? round_.push_back(std::move(append)) : write_directly(std::move(append));
-  if (round_.empty()) return;
-  const Segment& first = *round_[0].segment;
-  if (round_.size() == 1 && first.held_bytes() <= taken_along_bytes_max && !first.is_written_back &&
+    may_share(append) ? cycle_.push_back(std::move(append)) : write_directly(std::move(append));
+  if (cycle_.empty()) return;
+  const Segment& first = *cycle_[0].segment;
+  if (cycle_.size() == 1 && first.held_bytes() <= taken_along_bytes_max && !first.is_written_back &&
       first.reads == 0) {
-    in_round_ = true;
-    round_[0].done = [this, done = std::move(round_[0].done)](const Result<void>& result) {
-      in_round_ = false;
+    in_cycle_ = true;
+    cycle_[0].done = [this, done = std::move(cycle_[0].done)](const Result<void>& result) {
+      in_cycle_ = false;
       done(result);
     };
   } else {
     BatchEncoder batch;
-    for (const Append& append : round_)
+    for (const Append& append : cycle_)
       batch.add(append.segment->name, append.segment->generation, append.offset, append.parts);
     quiet_at_ = world_.now().monotonic + quiet_time;
     if (ring_->has_room(batch.size_bytes())) return write_batch(batch);
   }
-  if (!in_round_)
+  if (!in_cycle_)
     COTERIE_COVERAGE_MARK("journal: the ring is full, and a round is written directly");
-  for (Append& append : round_) write_directly(std::move(append));
-  round_.clear();
+  for (Append& append : cycle_) write_directly(std::move(append));
+  cycle_.clear();
   // The ring is full. Room that has become free counts once a batch says so.
-  if (!in_round_ && first_needed() > ring_->first_needed()) {
+  if (!in_cycle_ && first_needed() > ring_->first_needed()) {
     COTERIE_COVERAGE_MARK("journal: the full ring gets an empty batch to free room");
     BatchEncoder empty;
     write_batch(empty);
@@ -146,8 +146,8 @@ void Journal::begin_round() {
 }
 
 void Journal::write_batch(BatchEncoder& batch) {
-  COTERIE_ASSERT(!in_round_ && phase_ == Phase::open);
-  in_round_ = true;
+  COTERIE_ASSERT(!in_cycle_ && phase_ == Phase::open);
+  in_cycle_ = true;
   const Patch write = ring_->append(batch, first_needed());
   // What is held has no other durable copy, also while it is being written back.
   for (const auto& segment : holding_)
@@ -162,25 +162,25 @@ void Journal::write_batch(BatchEncoder& batch) {
 
 // What is held are slices of the batch. The appends' own parts could keep much larger slabs alive.
 void Journal::batch_written(const Payload& bytes, const Result<void>& result) {
-  in_round_ = false;
-  std::vector<Append> round = std::exchange(round_, {});
+  in_cycle_ = false;
+  std::vector<Append> cycle = std::exchange(cycle_, {});
   if (!went_well(result)) {
     COTERIE_COVERAGE_MARK("journal: a batch fails, and its appends wait again");
     phase_ = Phase::draining;  // a further batch would make this one look like damage
-    for (Append& append : round) waiting_.push_back(std::move(append));
+    for (Append& append : cycle) waiting_.push_back(std::move(append));
     return;
   }
   std::optional<Batch> batch = decode_batch(bytes);
-  COTERIE_ASSERT(batch && batch->records.size() == round.size());
-  for (size_t i = 0; i < round.size(); ++i) {
-    Segment& segment = *round[i].segment;
-    COTERIE_ASSERT(segment.held.empty() || (segment.held.back().end() == round[i].offset &&
+  COTERIE_ASSERT(batch && batch->records.size() == cycle.size());
+  for (size_t i = 0; i < cycle.size(); ++i) {
+    Segment& segment = *cycle[i].segment;
+    COTERIE_ASSERT(segment.held.empty() || (segment.held.back().end() == cycle[i].offset &&
                                             segment.batches.back() < batch->header.number));
-    if (segment.held.empty()) holding_.push_back(round[i].segment);
+    if (segment.held.empty()) holding_.push_back(cycle[i].segment);
     segment.held.push_back(std::move(batch->records[i].patch));
     segment.batches.push_back(batch->header.number);
   }
-  for (const Append& append : round) append.done({});
+  for (const Append& append : cycle) append.done({});
 }
 
 uint64_t Journal::first_needed() const {
@@ -189,7 +189,7 @@ uint64_t Journal::first_needed() const {
   return first;
 }
 
-// One segment at a time, so that a round never waits for the syncs of all.
+// One segment at a time, so that a cycle never waits for the syncs of all.
 Instant Journal::tend_held(Instant now) {
   const bool is_quiet = now >= quiet_at_;
   const std::shared_ptr<Segment>* due = nullptr;
@@ -203,7 +203,7 @@ Instant Journal::tend_held(Instant now) {
   if (due != nullptr) write_back(*due);
   if (!is_quiet) return quiet_at_;
   // From then on, a batch that goes bad does no harm.
-  if (holding_.empty() && !in_round_) {
+  if (holding_.empty() && !in_cycle_) {
     quiet_at_ = Instant::never();
     BatchEncoder empty;
     write_batch(empty);
@@ -218,7 +218,7 @@ void Journal::create() {
     retry_at_ = now + full_disk_pause;
     return;
   }
-  COTERIE_ASSERT(holding_.empty() && !in_round_);  // the new ring numbers its batches from 1
+  COTERIE_ASSERT(holding_.empty() && !in_cycle_);  // the new ring numbers its batches from 1
   phase_ = Phase::creating;
   key_of_file_ = key_;
   is_outdated_ = false;

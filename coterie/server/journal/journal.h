@@ -1,9 +1,9 @@
 // The logs of a node share their syncs (docs/decisions/0106-shared-journal.md). The appends that wait at the
-// end of a turn form a *round*: one synced write to the journal makes them all durable. They are then
-// *held* in memory, and *written back* to their segments later, many with one sync. One round is under way
+// end of a turn form a *cycle*: one synced write to the journal makes them all durable. They are then
+// *held* in memory, and *written back* to their segments later, many with one sync. One cycle is under way
 // at a time.
 //
-// An append that is large, or alone in its round, goes straight to its segment, and takes along what is held
+// An append that is large, or alone in its cycle, goes straight to its segment, and takes along what is held
 // for it. So do all appends while there is no journal, or no room in it.
 #pragma once
 
@@ -69,7 +69,7 @@ class Journal {
 
   bool may_share(const Append& append) const;
   void write_directly(Append append);
-  void begin_round();
+  void begin_cycle();
   void write_batch(BatchEncoder& batch);
   void batch_written(const Payload& bytes, const Result<void>& result);
   uint64_t first_needed() const;
@@ -84,9 +84,9 @@ class Journal {
   store::KeyId key_ = 0, key_of_file_ = 0;
   Phase phase_ = Phase::absent;
   std::optional<Ring> ring_;
-  std::vector<Append> waiting_, round_;
+  std::vector<Append> waiting_, cycle_;
   std::vector<std::shared_ptr<Segment>> holding_;
-  bool in_round_ = false;
+  bool in_cycle_ = false;
   bool is_outdated_ = false;
   bool closing_ = false;
   bool failed_ = false;

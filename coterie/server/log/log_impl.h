@@ -1,6 +1,6 @@
-// The inside of a Log. It writes in rounds: what was gathered until a flush() is one round. First
+// The inside of a Log. It writes in cycles: what was gathered until a flush() is one cycle. First
 // the state file, if term, vote or a flag change; then the records, in one write for each segment
-// they go to (nearly always one). The next round begins when this one is durable, so that a good
+// they go to (nearly always one). The next cycle begins when this one is durable, so that a good
 // batch on the disk proves that the one before it was complete.
 #pragma once
 
@@ -71,16 +71,16 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
   void flush(Now now);
   void submit(Instant now);
   void try_again(Instant now);
-  void begin_round();
-  void continue_round();
+  void begin_cycle();
+  void continue_cycle();
   bool avoids_segment() const;
   bool make_room(const Operation& first);
-  uint64_t encrypted_round_bytes() const;
+  uint64_t encrypted_cycle_bytes() const;
   void write_chunk();
   void chunk_written(uint64_t end, Index low, size_t count, Result<void> result);
   void note_places(uint64_t end, size_t count);
   void report(uint64_t number);
-  void end_round();
+  void end_cycle();
 
   // Reading back: log_read.cc
   void read(Index first, Index last, uint64_t bytes, ReadDone done);
@@ -144,9 +144,9 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
   uint64_t gathered_number = 0;
   uint64_t durable_number = 0;
 
-  bool in_round = false;
-  uint64_t round_number = 0;
-  std::deque<Operation> round;  // what of it is not written yet
+  bool in_cycle = false;
+  uint64_t cycle_number = 0;
+  std::deque<Operation> cycle;  // what of it is not written yet
   bool waits_for_segment = false;
   bool log_no_space = false;
   bool rewrite_no_space = false;

@@ -112,7 +112,7 @@ void Log::Impl::rewrite_identity(const ReplicaIdentity& wanted,
 
 // The identity goes first and comes last: a directory without one holds nothing that counts.
 void Log::Impl::found_anew(const ReplicaIdentity& wanted, std::function<void(Result<void>)> done) {
-  COTERIE_ASSERT(!in_round);
+  COTERIE_ASSERT(!in_cycle);
   if (!found.all_files.empty()) COTERIE_COVERAGE_MARK("directory of a former replica cleared");
   gathered.clear();
   resets = {};

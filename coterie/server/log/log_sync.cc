@@ -107,8 +107,8 @@ void Log::Impl::mark_end() {
   // It cannot be said: the next start finds an unclean stop.
   if (state.no_space()) return end();
   if (log_no_space || (waits_for_segment && segments.no_space())) give_up_writes();
-  if (ending || in_round || syncing || segments.preparing()) return;
-  if (accepted && (!gathered.empty() || gathered_number != durable_number)) return begin_round();
+  if (ending || in_cycle || syncing || segments.preparing()) return;
+  if (accepted && (!gathered.empty() || gathered_number != durable_number)) return begin_cycle();
   if (!unsynced.empty()) return sync_segments([] {});
   ending = true;
   state.wanted().stopped = true;
@@ -119,11 +119,11 @@ void Log::Impl::mark_end() {
 // They wait for room on a full disk, and were never reported as durable.
 void Log::Impl::give_up_writes() {
   COTERIE_COVERAGE_MARK("writes given up at the end of a log on a full disk");
-  round.clear();
+  cycle.clear();
   gathered.clear();
   gathered_hard_state.reset();
-  round_number = gathered_number = durable_number;
-  in_round = log_no_space = waits_for_segment = false;
+  cycle_number = gathered_number = durable_number;
+  in_cycle = log_no_space = waits_for_segment = false;
 }
 
 void Log::Impl::end() {

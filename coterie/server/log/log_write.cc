@@ -1,4 +1,4 @@
-// See log_impl.h. Writes a round, from what was gathered to on_durable().
+// See log_impl.h. Writes a cycle, from what was gathered to on_durable().
 #include <algorithm>
 #include <utility>
 
@@ -30,7 +30,7 @@ Log::Impl::Impl(world::Disk& disk_arg, const LogOptions& options_arg)
       segments(
           disk_arg, state, options_arg,
           [this] {
-            if (std::exchange(waits_for_segment, false)) continue_round();
+            if (std::exchange(waits_for_segment, false)) continue_cycle();
             became_idle();
             try_close();
           },
@@ -80,7 +80,7 @@ void Log::Impl::submit(Instant now) {
   segments.tend_reusable(now, blocked());
   became_idle();
   try_again(now);
-  if (!in_round) begin_round();
+  if (!in_cycle) begin_cycle();
   const bool due = options.fsync == FsyncMode::interval && now - synced_at >= options.sync_interval;
   if ((due || sync_wanted_number > synced_number) && !unsynced.empty() && !syncing) {
     synced_at = now;
@@ -104,7 +104,7 @@ void Log::Impl::try_again(Instant now) {
   retry_at = now + retry_interval;
   if (waits_for_segment && wide_batches && segments.no_space()) {
     waits_for_segment = false;  // it may have waited only because of avoids_segment()
-    continue_round();
+    continue_cycle();
   }
   state.retry();
   segments.retry();
@@ -112,34 +112,34 @@ void Log::Impl::try_again(Instant now) {
   if (std::exchange(log_no_space, false)) write_chunk();
 }
 
-void Log::Impl::begin_round() {
+void Log::Impl::begin_cycle() {
   // A replica that does not go on from what was found leaves it as it is.
   if (!accepted) return;
-  if (gathered.empty() && !gathered_hard_state && gathered_number == round_number) return;
-  in_round = true;
-  COTERIE_ASSERT(round.empty());
-  round.swap(gathered);
-  round_number = gathered_number;
+  if (gathered.empty() && !gathered_hard_state && gathered_number == cycle_number) return;
+  in_cycle = true;
+  COTERIE_ASSERT(cycle.empty());
+  cycle.swap(gathered);
+  cycle_number = gathered_number;
   if (gathered_hard_state) state.wanted().hard_state = *std::exchange(gathered_hard_state, {});
   state.wanted().unsynced = options.fsync != FsyncMode::always;
   const StateRecord& durable = state.durable();
   if (state.wanted().hard_state != durable.hard_state ||
       state.wanted().unsynced != durable.unsynced) {
-    state.put(guarded([](Impl& log) { log.continue_round(); }));
-  } else if (round.empty()) {
+    state.put(guarded([](Impl& log) { log.continue_cycle(); }));
+  } else if (cycle.empty()) {
     // There is nothing to write; the number is reported from a completion, as always.
     disk.sync(state_file, guarded([](Impl& log, const Result<void>& result) {
                 if (!result) return log.fail_with(result.error());
-                log.continue_round();
+                log.continue_cycle();
               }));
   } else {
-    continue_round();
+    continue_cycle();
   }
 }
 
-void Log::Impl::continue_round() {
-  if (round.empty()) return end_round();
-  if (!make_room(round.front())) {
+void Log::Impl::continue_cycle() {
+  if (cycle.empty()) return end_cycle();
+  if (!make_room(cycle.front())) {
     waits_for_segment = true;
     return;
   }
@@ -172,22 +172,22 @@ bool Log::Impl::make_room(const Operation& first) {
 }
 
 // What the next batch takes if it is encrypted, so that its slab need not grow.
-uint64_t Log::Impl::encrypted_round_bytes() const {
+uint64_t Log::Impl::encrypted_cycle_bytes() const {
   if (!segments.key()) return 0;
   uint64_t bytes = segments.begun() ? 0 : opening_bytes(true);
-  for (const Operation& operation : round) bytes += record_bytes(operation.body_bytes(), true);
+  for (const Operation& operation : cycle) bytes += record_bytes(operation.body_bytes(), true);
   return std::min(bytes, segments.room());
 }
 
 // One write: as many records as the segment takes.
 void Log::Impl::write_chunk() {
   BatchBuilder batch(segments.sequence(), identity->replica, segments.offset(), &segments.key(),
-                     encrypted_round_bytes(), segments.live().back().secret, wide_batches);
+                     encrypted_cycle_bytes(), segments.live().back().secret, wide_batches);
   const uint64_t limit = segments.offset() + segments.room();
   if (!segments.begun()) batch.add(RecordKind::opening, encode_opening(segments.end()));
   Index low(UINT64_MAX);
   size_t count = 0;
-  for (const Operation& operation : round) {
+  for (const Operation& operation : cycle) {
     if (batch.end_with(operation.body_bytes()) > limit) break;
     if (operation.reset_next) {
       batch.add(RecordKind::reset, encode_reset(operation.reset_next));
@@ -227,38 +227,38 @@ void Log::Impl::chunk_written(uint64_t end, Index low, size_t count, Result<void
   }
   Index reset_next;
   for (size_t i = 0; i < count; ++i) {
-    reset_next = std::max(reset_next, round.front().reset_next);
-    if (round.front().reset_next) ++resets.written;
-    round.pop_front();
+    reset_next = std::max(reset_next, cycle.front().reset_next);
+    if (cycle.front().reset_next) ++resets.written;
+    cycle.pop_front();
   }
   if (options.fsync == FsyncMode::always) resets.durable = resets.written;
   // A durable reset says that nothing before it is needed.
   if (reset_next) compact(reset_next);
-  continue_round();
+  continue_cycle();
 }
 
-// Of the first `count` records of the round, which are the batch at segments.offset().
+// Of the first `count` records of the cycle, which are the batch at segments.offset().
 void Log::Impl::note_places(uint64_t end, size_t count) {
   const bool encrypted{segments.key()};
   uint64_t offset = segments.offset() + (segments.begun() ? 0 : opening_bytes(encrypted));
   uint64_t resets_to_come = resets.submitted - resets.written;
   for (size_t i = 0; i < count; ++i) {
-    const uint64_t bytes = round[i].body_bytes();
+    const uint64_t bytes = cycle[i].body_bytes();
     const uint64_t behind = i + 1 == count ? end : offset + record_bytes(bytes, encrypted);
-    if (round[i].reset_next) {
+    if (cycle[i].reset_next) {
       --resets_to_come;
     } else if (resets_to_come == 0) {
-      places.add({round[i].entry.index, 1, segments.sequence(), offset, behind, bytes},
+      places.add({cycle[i].entry.index, 1, segments.sequence(), offset, behind, bytes},
                  segments.segment_bytes() / runs_per_segment);
     }
     offset = behind;
   }
 }
 
-void Log::Impl::end_round() {
-  in_round = false;
-  if (round_number > durable_number) {
-    durable_number = round_number;
+void Log::Impl::end_cycle() {
+  in_cycle = false;
+  if (cycle_number > durable_number) {
+    durable_number = cycle_number;
     on_durable(durable_number);
   }
   try_close();

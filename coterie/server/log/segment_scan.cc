@@ -17,7 +17,7 @@ namespace coterie::store {
 
 namespace {
 
-enum class Verdict : uint8_t { good, bad, unknown };
+enum class Soundness : uint8_t { good, bad, unknown };
 
 // Where the zeros begin that reach to the end of the file. Most of a segment is that, so it is
 // asked once, by pages.
@@ -55,7 +55,7 @@ struct Scanner {
   uint16_t flags_at(uint64_t offset) const { return load_le<uint16_t>(at(offset) + 14); }
   uint64_t batch_start(uint64_t offset) const { return load_le<uint32_t>(at(offset) + 20); }
 
-  Verdict read(uint64_t offset, Record& record) const;
+  Soundness read(uint64_t offset, Record& record) const;
   std::optional<Payload> body_at(uint64_t offset) const;
   RecordKind kind_at(uint64_t offset) const {
     return static_cast<RecordKind>(load_le<uint16_t>(at(offset) + 12) & ~record_encrypted);
@@ -125,26 +125,26 @@ std::optional<Payload> Scanner::body_at(uint64_t offset) const {
   return decrypt_record(file.view().substr(offset), key);
 }
 
-Verdict Scanner::read(uint64_t offset, Record& record) const {
-  if (!good_header(offset) || !claims(offset)) return Verdict::bad;
+Soundness Scanner::read(uint64_t offset, Record& record) const {
+  if (!good_header(offset) || !claims(offset)) return Soundness::bad;
   if (batch_start(offset) < segment_header_bytes || batch_start(offset) > offset) {
-    return Verdict::bad;
+    return Soundness::bad;
   }
   const auto length = load_le<uint32_t>(at(offset));
   record.kind = kind_at(offset);
   record.offset = offset;
   record.end = behind_record(offset + record_bytes(length), flags_at(offset));
-  if (record.kind > RecordKind::reset) return Verdict::unknown;
+  if (record.kind > RecordKind::reset) return Soundness::unknown;
   const std::optional<Payload> body = body_at(offset);
-  if (!body) return Verdict::bad;
+  if (!body) return Soundness::bad;
   if (record.kind != RecordKind::entry) {
-    return decode_body(*body, record) ? Verdict::good : Verdict::bad;
+    return decode_body(*body, record) ? Soundness::good : Soundness::bad;
   }
   auto entry = Entry::from_bytes(*body);
-  if (!entry) return entry.error().fault == Fault::invalid ? Verdict::unknown : Verdict::bad;
-  if (entry->bytes.size() != body->size() || entry->index == Index(0)) return Verdict::bad;
+  if (!entry) return entry.error().fault == Fault::invalid ? Soundness::unknown : Soundness::bad;
+  if (entry->bytes.size() != body->size() || entry->index == Index(0)) return Soundness::bad;
   record.entry = *std::move(entry);
-  return Verdict::good;
+  return Soundness::good;
 }
 
 // A batch that belongs elsewhere in this segment stands there: a write went astray, and reported
@@ -165,7 +165,7 @@ uint64_t Scanner::find_later(uint64_t bad) const {
   for (uint64_t offset = bad + 8; offset < used; offset += 8) {
     if (offset + record_header_bytes > file.size()) break;
     if (!claims(offset) || batch_start(offset) <= bad) continue;
-    if (read(offset, record) != Verdict::bad) return offset;
+    if (read(offset, record) != Soundness::bad) return offset;
   }
   return 0;
 }
@@ -236,13 +236,13 @@ Result<SegmentScan> scan_segment(const Payload& file, uint32_t sequence, const R
   uint32_t prefix_crc = 0;
   while (true) {
     Record record;
-    const Verdict verdict = scanner.read(offset, record);
-    if (verdict == Verdict::unknown) {
+    const Soundness soundness = scanner.read(offset, record);
+    if (soundness == Soundness::unknown) {
       return fail(Fault::invalid, segment_name(sequence) +
                                       " holds a record that this version does not know: use the "
                                       "program that wrote it");
     }
-    if (verdict == Verdict::good) {
+    if (soundness == Soundness::good) {
       scan.has_wide_batch |= (scanner.flags_at(offset) & record_of_wide_batch) != 0;
       offset = scan.end = record.end;
       prefix_crc = crc32c(file.view().substr(summed_bytes, offset - summed_bytes), prefix_crc);

@@ -32,13 +32,13 @@ struct StateFile::Impl : std::enable_shared_from_this<StateFile::Impl> {
   StateRecord wanted;
   StateRecord writing;
   StateRecord durable;
-  std::string_view new_file;  // not empty: the next round goes there
+  std::string_view new_file;  // not empty: the next cycle goes there
   unsigned slot = 0;
   unsigned first_slot = 0;
   bool busy = false;
   bool no_space = false;
   bool failed = false;
-  std::vector<std::function<void()>> waiting;  // for the next round
+  std::vector<std::function<void()>> waiting;  // for the next cycle
   std::vector<std::function<void()>> served;   // by this one
 };
 

@@ -1,5 +1,5 @@
 // Keeps the `state` file (state_format.h): writes what is wanted to one slot, then to the other,
-// and counts it when both are durable. What is wanted meanwhile is written next, in one round for
+// and counts it when both are durable. What is wanted meanwhile is written next, in one cycle for
 // all who wait. The file was made with its full size, so a full disk does not matter. The first
 // state of a process goes to a new file, if there is room for one.
 #pragma once
@@ -17,7 +17,7 @@ namespace coterie::store {
 
 class StateFile {
  public:
-  // `refresh` is asked, when a round begins, to bring the record up to date. `on_failure`: the
+  // `refresh` is asked, when a cycle begins, to bring the record up to date. `on_failure`: the
   // state is not durable and nothing is called any more. `wide_sectors`: as in LogOptions.
   StateFile(world::Disk& disk, bool wide_sectors, std::function<void(StateRecord&)> refresh,
             std::function<void(Error)> on_failure);
@@ -34,7 +34,7 @@ class StateFile {
   // read back of that is not relied on, not even while its other slot is being written. If there is
   // no room for a new file the old one is used after all. `unfinished`: its name until then, a constant.
   void put_anew(std::string_view unfinished, std::function<void()> done);
-  const StateRecord& durable() const;  // of the last round
+  const StateRecord& durable() const;  // of the last cycle
   // A write found no space, which a preallocated file should never see; retry() tries again.
   bool no_space() const;
   void retry();

@@ -14,7 +14,7 @@ namespace coterie::monitor {
 
 namespace {
 
-constexpr std::string_view census_question = "census";
+constexpr std::string_view scan_question = "census";
 
 bool is_better_report(const GroupWork& one, const GroupWork& other) {
   return std::tie(one.is_counted, one.is_leader) > std::tie(other.is_counted, other.is_leader);
@@ -38,7 +38,7 @@ struct AgedReport {
   int64_t age_ms = 0;
 };
 
-// Slots may have moved between the censuses of two groups. The newer one then counts, and the older one only
+// Slots may have moved between the scans of two groups. The newer one then counts, and the older one only
 // contributes the objects that it names and the newer one does not.
 void join_reports(std::vector<AgedReport> reports, WorkView& view) {
   std::ranges::stable_sort(reports, {}, &AgedReport::age_ms);
@@ -72,7 +72,7 @@ std::optional<std::vector<std::string>> ClusterWork::question(const std::vector<
   if (is_asking_ || (asked_at_ && now - *asked_at_ < question_interval)) return {};
   is_asking_ = true;
   asked_at_ = now;
-  std::vector<std::string> words{std::string(census_question), with_names ? "names" : "sums"};
+  std::vector<std::string> words{std::string(scan_question), with_names ? "names" : "sums"};
   for (const uint64_t group : groups) {
     const GroupWork* last = report_of(answers_, group);
     if (last == nullptr || !last->is_leader) words.push_back(std::to_string(group));
@@ -81,7 +81,7 @@ std::optional<std::vector<std::string>> ClusterWork::question(const std::vector<
 }
 
 bool ClusterWork::is_question(const std::vector<std::string>& words) {
-  return words.size() >= 2 && words[0] == census_question;
+  return words.size() >= 2 && words[0] == scan_question;
 }
 
 Payload ClusterWork::answer(const std::vector<std::string>& words, std::vector<GroupWork> own) {

@@ -1,4 +1,4 @@
-// Joins the censuses of the nodes into one view of the cluster. Each group is taken from one replica, which is
+// Joins the scans of the nodes into one view of the cluster. Each group is taken from one replica, which is
 // its leader's if that answers. The view is made from the answers to the last question, so nothing waits for
 // another node. See docs/decisions/0121-census-of-work.md.
 #pragma once
@@ -20,7 +20,7 @@ struct WorkView {
   std::array<std::vector<WorkItem>, work_kinds> named = {};  // as is_shown_before() orders them
   // The groups that the totals leave out.
   std::vector<uint64_t> counting = {}, unreachable = {};
-  int64_t age_ms = 0;  // of the oldest census
+  int64_t age_ms = 0;  // of the oldest scan
 };
 
 class ClusterWork {

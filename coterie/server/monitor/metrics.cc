@@ -326,7 +326,7 @@ void add_shards(Families& out, const node::ShardHealth& shards) {
               counts.escalations);
   out.counter("shard_reads_total", "Reads across groups. A pipeline counts once.", counts.reads);
   out.counter("shard_read_rounds_total", "Rounds that reads across groups have taken.",
-              counts.read_rounds);
+              counts.read_fanouts);
   out.counter("shard_locking_reads_total", "Reads across groups that had to take shared locks.",
               counts.locking_reads);
   out.counter("shard_resolved_total", "Abandoned transactions that this node has ended.",

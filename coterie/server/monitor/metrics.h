@@ -10,7 +10,7 @@
 #include "coterie/server/connection/statistics/response_times.h"
 #include "coterie/server/monitor/history.h"
 #include "coterie/server/monitor/reading.h"
-#include "coterie/server/monitor/work_census.h"
+#include "coterie/server/monitor/work_scan.h"
 
 namespace coterie::monitor {
 

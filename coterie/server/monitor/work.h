@@ -1,5 +1,5 @@
 // What the recipes (docs/recipes) are doing: their queues, schedules, locks, elections, services and
-// circuit breakers. A census counts them (work_census.h), and the nodes exchange the results
+// circuit breakers. A scan counts them (work_scan.h), and the nodes exchange the results
 // (cluster_work.h). The wire form of these types is format: fields are only appended.
 #pragma once
 
@@ -91,8 +91,8 @@ void keep_ranked(std::vector<WorkItem>& list, const WorkItem& item,
 struct GroupWork {
   uint64_t group = 0;
   bool is_leader = false;
-  bool is_counted = false;  // false: its census is under way, and the rest is empty
-  int64_t age_ms = 0;       // since that census began
+  bool is_counted = false;  // false: its scan is under way, and the rest is empty
+  int64_t age_ms = 0;       // since that scan began
   WorkFigures sums = {};
   state::SlotRanges slots = {};  // in which it has counted something
   std::vector<WorkItem> items = {};

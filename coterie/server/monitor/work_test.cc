@@ -1,4 +1,4 @@
-// The census of the recipes, on keys that the test writes, and how the censuses of the nodes are joined.
+// The scan of the recipes, on keys that the test writes, and how the scans of the nodes are joined.
 // tests/recipes/test_stuck_work.py has the keys that the real functions write.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -6,7 +6,7 @@
 
 #include "coterie/server/monitor/cluster_work.h"
 #include "coterie/server/monitor/packed_record.h"
-#include "coterie/server/monitor/work_census.h"
+#include "coterie/server/monitor/work_scan.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::monitor {
@@ -55,7 +55,7 @@ class Census : public ::testing::Test {
     ASSERT_FALSE(reply.starts_with('-')) << reply;
   }
   void pass(Duration time) { now = {now.monotonic + time, WallTime{now.wall.ms + time.ms()}}; }
-  WorkCensus::Replicas replicas() { return {{1, {node::snapshot_of(log.state), is_current}}}; }
+  WorkScan::Replicas replicas() { return {{1, {node::snapshot_of(log.state), is_current}}}; }
   GroupWork report() { return census.report(replicas(), now.monotonic).at(0); }
   GroupWork walk() {
     for (steps = 1; census.step(replicas(), now), census.is_walking();) ++steps;
@@ -66,7 +66,7 @@ class Census : public ::testing::Test {
   SessionId session;
   Now now;
   bool is_current = true;
-  WorkCensus census;
+  WorkScan census;
   int steps = 0;
 };
 
@@ -151,7 +151,7 @@ TEST_F(Census, ReportsNeitherAReplicaThatIsBehindNorAnOldWalk) {
   EXPECT_FALSE(report().is_counted);
   EXPECT_FALSE(census.metrics(replicas(), now.wall).groups.at(1).is_current);
   EXPECT_TRUE(walk().is_counted);
-  pass(WorkCensus::outdated_after + seconds(1));
+  pass(WorkScan::outdated_after + seconds(1));
   EXPECT_FALSE(report().is_counted);
   EXPECT_EQ(census.metrics(replicas(), now.wall).groups.at(1).sums.unattended_queues, 1u);
 }
@@ -168,7 +168,7 @@ TEST_F(Census, GivesUpOnAValueThatNeverArrives) {
                                         state::Value(values->adopt(hash, 1)), Revision(1),
                                         state::no_deadline);
   const GroupWork work = walk();
-  EXPECT_NEAR(steps, WorkCensus::cold_steps_max, 2);
+  EXPECT_NEAR(steps, WorkScan::cold_steps_max, 2);
   EXPECT_EQ(work.sums.unread, 1u);
   EXPECT_EQ(work.sums.locks, 1u);
 }

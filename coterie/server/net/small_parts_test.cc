@@ -189,7 +189,7 @@ TEST(Preamble, BytesAreThoseOfTheDocumentation) {
           "COTP\x02\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00"
           "\xef\xcd\xab\x00\x00\x00\x00\x00",
           32));
-  const auto answer = encode_answer({.verdict = Verdict::other_target, .from = NodeId(3)});
+  const auto answer = encode_answer({.answer_code = AnswerCode::other_target, .from = NodeId(3)});
   EXPECT_EQ(std::string(answer.data(), answer.size()),
             std::string("COTP\x02\x00\x02\x00\x03\x00\x00\x00\x00\x00\x00\x00", 16));
 }
@@ -207,10 +207,10 @@ TEST(Preamble, ComesBackAsItWas) {
   EXPECT_EQ(read->process, UINT64_MAX - 1);
   EXPECT_EQ(decode_version({bytes.data(), opening_bytes}).value(), 7);
   const auto answer_bytes_there =
-      encode_answer({.verdict = Verdict::unknown_node, .from = NodeId(4)});
+      encode_answer({.answer_code = AnswerCode::unknown_node, .from = NodeId(4)});
   const auto answer = decode_answer({answer_bytes_there.data(), answer_bytes_there.size()});
   ASSERT_TRUE(answer);
-  EXPECT_EQ(answer->verdict, Verdict::unknown_node);
+  EXPECT_EQ(answer->answer_code, AnswerCode::unknown_node);
   EXPECT_EQ(answer->from, NodeId(4));
 }
 

@@ -212,7 +212,7 @@ TEST(Scrubbing, FilesThatComeAndGoAreNotTakenForDamaged) {
       ASSERT_EQ(cluster.status().damaged_files + cluster.status().replaced_files, 0u);
       if (i == 20) cluster.restart(1);
     }
-    EXPECT_GT(cluster.status().scrub_rounds, 3u);
+    EXPECT_GT(cluster.status().scrub_passes, 3u);
   }
 }
 

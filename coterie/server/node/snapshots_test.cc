@@ -89,7 +89,7 @@ Entry command_entry(uint64_t index, uint64_t term, SessionId session, uint16_t n
   PayloadBuilder command;
   const size_t size_bytes = state::encode_command(command, number, 0, args);
   PayloadBuilder body;
-  state::encode_block_header(body, {session, session ? 1u : 0u, 0, 1}, size_bytes);
+  state::encode_section_header(body, {session, session ? 1u : 0u, 0, 1}, size_bytes);
   body.append(command.view());
   Entry header;
   header.kind = EntryKind::commands;

@@ -83,10 +83,10 @@ void add(Digest& digest, const Id128& identity) {
 void add(Digest& digest, Instant instant) { digest.add(static_cast<uint64_t>(instant.ns)); }
 void add(Digest& digest, bool value) { digest.add(value ? 1 : 0); }
 
-void add(Digest& digest, const LinkExcuse& excuse) {
-  if (excuse.heard_at == Instant::never()) return;
-  add(digest, excuse.heard_at);
-  digest.add(static_cast<uint64_t>(excuse.since.ms));
+void add(Digest& digest, const LinkExtension& extension) {
+  if (extension.heard_at == Instant::never()) return;
+  add(digest, extension.heard_at);
+  digest.add(static_cast<uint64_t>(extension.since.ms));
 }
 
 void add(Digest& digest, const Progress& peer) {
@@ -150,7 +150,7 @@ uint64_t Raft::digest() const {
   add(digest, election_deadline_);
   add(digest, heard_leader_at_);
   add(digest, leader_down_);
-  if (resting_) digest.add("rests");
+  if (quiescent_) digest.add("rests");
   if (told_removed_) add(digest, told_removed_);
   if (is_witness() || held_with_data_) digest.add(held_with_data_.value);
   for (const auto& [node, granted] : votes_) {
@@ -207,7 +207,7 @@ void Raft::add_durable_state(Digest& digest) const {
 }
 
 void Raft::add_follower_state(Digest& digest) const {
-  add(digest, leaders_excuse_);
+  add(digest, leaders_extension_);
   if (reluctant_ || lets_others_stand_) {
     add(digest, reluctant_);
     add(digest, lets_others_stand_);
@@ -239,7 +239,7 @@ void Raft::add_follower_state(Digest& digest) const {
 void Raft::add_leader_state(Digest& digest) const {
   for (const auto& [node, peer] : progress_) {
     add(digest, peer);
-    add(digest, peer.excuse);
+    add(digest, peer.extension);
     if (peer.round_trip.ns > 0) {
       digest.add(static_cast<uint64_t>(peer.round_trip.ns));
       add(digest, allows_early_commits_);

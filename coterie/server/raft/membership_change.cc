@@ -26,10 +26,10 @@ namespace coterie::raft {
 namespace {
 
 using ChangeKind = MembershipChange::Kind;
-using ChangeOutcome = ChangeVerdict::Outcome;
+using ChangeOutcome = ChangeResult::Outcome;
 
 template <class... Args>
-ChangeVerdict verdict_of(ChangeOutcome outcome, fmt::format_string<Args...> text, Args&&... args) {
+ChangeResult result_of(ChangeOutcome outcome, fmt::format_string<Args...> text, Args&&... args) {
   return {outcome, Index(), fmt::format(text, std::forward<Args>(args)...)};
 }
 
@@ -182,7 +182,7 @@ bool Raft::is_fit_to_vote(const Progress& peer) const {
 }
 
 // Rule 3. A new leader takes every peer for active, so only an answer in its own term counts.
-ChangeVerdict Raft::check_majority(const Membership& next, Instant now) const {
+ChangeResult Raft::check_majority(const Membership& next, Instant now) const {
   size_t able = 0;
   size_t ready = 0;
   std::string unable;
@@ -208,18 +208,18 @@ ChangeVerdict Raft::check_majority(const Membership& next, Instant now) const {
     return {ChangeOutcome::accepted};
   COTERIE_COVERAGE_MARK("change would lose the majority");
   const bool soon = able >= needed;
-  return verdict_of(soon ? ChangeOutcome::wait : ChangeOutcome::refused,
-                    "the majority would be lost: {} of the {} voters would be needed, but {}",
-                    needed, next.voters(), soon ? behind : unable);
+  return result_of(soon ? ChangeOutcome::wait : ChangeOutcome::refused,
+                   "the majority would be lost: {} of the {} voters would be needed, but {}",
+                   needed, next.voters(), soon ? behind : unable);
 }
 
-ChangeVerdict Raft::check_change(const MembershipChange& change, Now now) const {
-  if (!leads()) return verdict_of(ChangeOutcome::not_leader, "node {} is not the leader", node());
+ChangeResult Raft::check_change(const MembershipChange& change, Now now) const {
+  if (!leads()) return result_of(ChangeOutcome::not_leader, "node {} is not the leader", node());
   if (const char* why = why_changes_wait()) return {ChangeOutcome::wait, Index(), why};
   if (std::string why = objection(membership(), change); !why.empty())
     return {ChangeOutcome::refused, Index(), std::move(why)};
   if (change.kind == ChangeKind::demote && change.node == options_.node)
-    return verdict_of(ChangeOutcome::refused, "node {} leads: hand over first", change.node);
+    return result_of(ChangeOutcome::refused, "node {} leads: hand over first", change.node);
   const Membership next = changed(membership(), change);
   if (next == membership()) return {ChangeOutcome::unchanged, Index(), "nothing is to be changed"};
   if (next.voters() == membership().voters()) return {ChangeOutcome::accepted};
@@ -227,28 +227,28 @@ ChangeVerdict Raft::check_change(const MembershipChange& change, Now now) const 
     return {ChangeOutcome::accepted};
   if (change.kind == ChangeKind::promote && !may_be_promoted(progress_.at(change.node))) {
     const char* why = handicap(progress_.at(change.node));
-    return verdict_of(why != nullptr ? ChangeOutcome::refused : ChangeOutcome::wait,
-                      "node {} cannot vote yet: it {}", change.node,
-                      why != nullptr ? why : "has not caught up");
+    return result_of(why != nullptr ? ChangeOutcome::refused : ChangeOutcome::wait,
+                     "node {} cannot vote yet: it {}", change.node,
+                     why != nullptr ? why : "has not caught up");
   }
   return check_majority(next, now.monotonic);
 }
 
-ChangeVerdict Raft::change_membership(const MembershipChange& change, Now now, Effects& out) {
+ChangeResult Raft::change_membership(const MembershipChange& change, Now now, Effects& out) {
   Turn turn{now, out};
-  ChangeVerdict verdict = check_change(change, now);
-  if (verdict.outcome != ChangeOutcome::accepted) return verdict;
+  ChangeResult result = check_change(change, now);
+  if (result.outcome != ChangeOutcome::accepted) return result;
   if (change.kind == ChangeKind::remove && change.node == options_.node &&
       !COTERIE_MUTANT("member-leader-removes-itself")) {
     COTERIE_COVERAGE_MARK("leader hands over to be removed");
     on(TransferLeadership{}, turn);
-    return verdict_of(ChangeOutcome::wait, "node {} leads, and hands over before it is removed",
-                      change.node);
+    return result_of(ChangeOutcome::wait, "node {} leads, and hands over before it is removed",
+                     change.node);
   }
   note(turn, false, change_text(change));
   propose_membership(changed(membership(), change), turn);
-  verdict.index = log_.last();
-  return verdict;
+  result.index = log_.last();
+  return result;
 }
 
 // The removed side -----------------------------------------------------------------------------

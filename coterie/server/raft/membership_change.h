@@ -31,7 +31,7 @@ struct MembershipChange {
   std::optional<std::string> context = {};
 };
 
-struct ChangeVerdict {
+struct ChangeResult {
   enum class Outcome : uint8_t {
     // The change is entry `index` of the leader's term. Like any entry, it may be lost with the
     // leader before it is committed. Asking again is safe.

@@ -43,7 +43,7 @@ TEST(MembershipWireForm, IsTheReleasedOneUntilANewFieldIsUsed) {
 class MemberChanges : public ::testing::Test {
  protected:
   using Kind = MembershipChange::Kind;
-  using Outcome = ChangeVerdict::Outcome;
+  using Outcome = ChangeResult::Outcome;
 
   void TearDown() override { EXPECT_FALSE(cluster->failure()) << cluster->failure()->message; }
 
@@ -61,7 +61,7 @@ class MemberChanges : public ::testing::Test {
   NodeId other(uint64_t n) {
     return NodeId(1 + (cluster->leader().value - 1 + n) % cluster->nodes().size());
   }
-  ChangeVerdict ask(Kind kind, NodeId node) {
+  ChangeResult ask(Kind kind, NodeId node) {
     return cluster->change(cluster->leader(), {kind, node});
   }
   // As an owner does it: it asks again until the change is committed.
@@ -76,7 +76,7 @@ class MemberChanges : public ::testing::Test {
     cluster->run_for(milliseconds(100));
     return cluster->granted(read) && cluster->granted(read)->granted;
   }
-  static void expect(const ChangeVerdict& verdict, Outcome outcome, const std::string& reason) {
+  static void expect(const ChangeResult& verdict, Outcome outcome, const std::string& reason) {
     EXPECT_EQ(verdict.outcome, outcome) << verdict.reason;
     EXPECT_THAT(verdict.reason, ::testing::HasSubstr(reason));
   }
@@ -217,8 +217,8 @@ TEST_F(MemberChanges, RefuseWhatMakesNoSense) {
 }
 
 // A leader of one voter, whose changes are committed as soon as they are durable.
-ChangeVerdict change_alone(LoneMachine& lone, MembershipChange::Kind kind, uint64_t node) {
-  const ChangeVerdict verdict =
+ChangeResult change_alone(LoneMachine& lone, MembershipChange::Kind kind, uint64_t node) {
+  const ChangeResult verdict =
       lone.raft().change_membership({kind, NodeId(node)}, lone.now(), lone.out);
   lone.turn(Tick{});
   lone.sync();

@@ -11,7 +11,7 @@
 namespace coterie::raft {
 
 // A silence that is put down to a slow link (slow_links.cc).
-struct LinkExcuse {
+struct LinkExtension {
   Instant heard_at = Instant::never();  // never: there has been none
   WallTime since = {};                  // SlowLink::delivered_up_to at its beginning
 };
@@ -81,7 +81,7 @@ struct Progress {
   Index removed_at;
   Instant forget_at = Instant::never();
 
-  LinkExcuse excuse = {};
+  LinkExtension extension = {};
   uint64_t queued_bytes = 0;  // both as in Raft::set_link()
   Duration round_trip = {};
 };

@@ -151,7 +151,7 @@ void Raft::flush_follower(Turn& turn) {
 }
 
 Instant Raft::next_deadline() const {
-  if (!leads()) return resting_ ? ask_again_at_ : std::min(election_deadline_, ask_again_at_);
+  if (!leads()) return quiescent_ ? ask_again_at_ : std::min(election_deadline_, ask_again_at_);
   Instant next = omits_heartbeats() ? Instant::never() : std::min(heartbeat_at_, round_late_at_);
   for (const auto& [node, peer] : progress_)
     next = std::min(next, peer.paced_until != Instant::never() ? peer.paced_until : peer.notice_at);
@@ -165,7 +165,7 @@ void Raft::on(Tick&&, Turn& turn) {
     if (leads() && now >= round_late_at_) ask_everyone();
     return;
   }
-  if (now >= election_deadline_ && !resting_) election_timeout(turn);
+  if (now >= election_deadline_ && !quiescent_) election_timeout(turn);
   if (now >= ask_again_at_ && leader_.node && !reads_asked_.empty()) {
     COTERIE_COVERAGE_MARK("read index asked for again");
     ask_again_at_ = now + options_.heartbeat_interval * 2;

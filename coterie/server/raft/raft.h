@@ -74,9 +74,9 @@ class Raft {
   // Like a step, but answered at once. Any change may be asked of any replica at any time. Versions
   // without this function ignore read replicas, removals and the context: the owner must not call
   // it while one of them is a member.
-  ChangeVerdict change_membership(const MembershipChange& change, Now now, Effects& out);
+  ChangeResult change_membership(const MembershipChange& change, Now now, Effects& out);
   // The dry run. It accepts the removal of the leader if its successor would.
-  ChangeVerdict check_change(const MembershipChange& change, Now now) const;
+  ChangeResult check_change(const MembershipChange& change, Now now) const;
   // This replica knows that its removal is committed. If a peer has only told it so, it forgets
   // that in a restart and is told again. Learners that were away are not told.
   bool removed() const;
@@ -90,13 +90,13 @@ class Raft {
   void send_unloaded(NodeId to, std::span<const Entry> entries, Now now, Effects& out);
   Index first_stored() const { return log_.stored_base().next(); }  // in memory or unloaded
 
-  // Resting (rest.cc). Settled: its whole log is committed and durable, and it leads or follows. A leader
+  // Quiescence (quiescence.cc). Settled: its whole log is committed and durable, and it leads or follows. A leader
   // also has nothing to send to the followers that answer.
   bool is_settled() const;
-  // A resting replica sends no heartbeats and starts no election. Only a settled one rests. While it does,
+  // A quiescent replica sends no heartbeats and starts no election. Only a settled one is quiescent. Meanwhile,
   // the owner must call this after each flush, and must end the rest when the peers fall silent.
-  void set_resting(bool resting, Instant now);
-  bool rests() const { return resting_; }
+  void set_quiescent(bool quiescent, Instant now);
+  bool is_quiescent() const { return quiescent_; }
   // That replica was still leading or following in this term, at a time that is not in the future.
   void hear_of(NodeId node, ReplicaId replica, Instant at);
 
@@ -340,7 +340,7 @@ class Raft {
   bool has_caught_up(const Progress& peer, Index with) const;
   bool is_fit_to_vote(const Progress& peer) const;
   bool may_be_promoted(const Progress& peer) const;
-  ChangeVerdict check_majority(const Membership& next, Instant now) const;
+  ChangeResult check_majority(const Membership& next, Instant now) const;
   bool awaits_its_removal(const Progress& peer) const;
   void forget_removed_peers(Instant now);
   bool turn_away_removed(const Message& message, Turn& turn);
@@ -390,7 +390,7 @@ class Raft {
   Member own_member() const;
   bool leads() const { return role_ == Role::leader; }
   // Heartbeats also repeat a round that was lost.
-  bool omits_heartbeats() const { return resting_ && rounds_.empty(); }
+  bool omits_heartbeats() const { return quiescent_ && rounds_.empty(); }
 
   Options options_;
   Random random_;
@@ -417,9 +417,9 @@ class Raft {
   Member leader_;  // node 0: not known
   Instant election_deadline_;
   Instant heard_leader_at_ = long_ago;
-  LinkExcuse leaders_excuse_;
+  LinkExtension leaders_extension_;
   bool leader_down_ = false;  // its connection closed since it was last heard
-  bool resting_ = false;
+  bool quiescent_ = false;
   bool reluctant_ = false;
   bool lets_others_stand_ = false;  // it was reluctant when it last heard its leader
   bool told_removed_ = false;

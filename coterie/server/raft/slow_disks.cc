@@ -42,7 +42,7 @@ void Raft::adapt_to_write(Duration took, bool holds_vote, Instant now) {
 void Raft::cast_vote(ReplicaId candidate, Term in_term, Instant now) {
   change_hard_state({in_term, candidate, hard_state_.damaged});
   if (adapts_to_disks()) ++votes_cast_;
-  leaders_excuse_ = {};
+  leaders_extension_ = {};
   slow_write_ = {};  // this write is about to be measured
   await_election(now);
 }

@@ -19,10 +19,12 @@ namespace {
 constexpr uint64_t busy_queue_bytes = 2u << 20;
 constexpr uint64_t full_queue_bytes = 16u << 20;  // the largest request still fits behind it
 
-// `heard_at` differs from the excuse's if a message has come since the last call.
-bool link_excuses(LinkExcuse& excuse, Instant heard_at, const SlowLink& link, Duration timeout) {
-  if (excuse.heard_at != heard_at) excuse = {heard_at, link.delivered_up_to};
-  return std::abs(link.delivered_up_to.ms - excuse.since.ms) <= (timeout + link.precision).ms() ||
+// `heard_at` differs from the extension's if a message has come since the last call.
+bool link_extensions(LinkExtension& extension, Instant heard_at, const SlowLink& link,
+                     Duration timeout) {
+  if (extension.heard_at != heard_at) extension = {heard_at, link.delivered_up_to};
+  return std::abs(link.delivered_up_to.ms - extension.since.ms) <=
+             (timeout + link.precision).ms() ||
          COTERIE_MUTANT("flow-slow-link-hides-silence");
 }
 }  // namespace
@@ -35,8 +37,8 @@ void Raft::on(SlowLink&& input, Turn& turn) {
     return;
   Progress& peer = at->second;
   const Instant now = turn.now.monotonic;
-  if (!link_excuses(peer.excuse, peer.heard_at, input, options_.election_timeout_max)) return;
-  peer.excuse.heard_at = peer.heard_at = now;
+  if (!link_extensions(peer.extension, peer.heard_at, input, options_.election_timeout_max)) return;
+  peer.extension.heard_at = peer.heard_at = now;
   if (peer.snapshotting && peer.snapshot.sent_bytes > peer.snapshot.acked_bytes)
     peer.snapshot.moved_at = now;
 }
@@ -47,9 +49,9 @@ void Raft::wait_for_leaders_link(const SlowLink& link, Turn& turn) {
   const bool is_awaited = leader_.node ? leader_.replica == link.replica && !leader_down_
                                        : hard_state_.vote == link.replica;
   if (!is_awaited || now - heard_leader_at_ < options_.heartbeat_interval ||
-      !link_excuses(leaders_excuse_, heard_leader_at_, link, options_.election_timeout_max))
+      !link_extensions(leaders_extension_, heard_leader_at_, link, options_.election_timeout_max))
     return;
-  if (leader_.node) leaders_excuse_.heard_at = heard_leader_at_ = now;
+  if (leader_.node) leaders_extension_.heard_at = heard_leader_at_ = now;
   expect_leader_until(now, options_.election_timeout_min, options_.election_timeout_max);
   send({link.node, link.replica}, term(), HeartbeatReply{0, hard_state_.damaged, incarnation_},
        turn);

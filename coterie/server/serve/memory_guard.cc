@@ -213,7 +213,7 @@ void MemoryGuard::look(world::World& world, const shard::NodeGroups& groups, Ins
   if (now >= next_look_at_limit_) {
     next_look_at_limit_ = now + limit_look_interval;
     follow_limit(world);
-  } else if (groups.all_rest() && looks_while_ready_ == looks_of_a_start) {
+  } else if (groups.all_quiescent() && looks_while_ready_ == looks_of_a_start) {
     return;
   }
   // In a sharded cluster the fullest replica speaks for the node.

@@ -12,7 +12,7 @@
 namespace coterie::server {
 
 using monitor::ClusterWork;
-using monitor::WorkCensus;
+using monitor::WorkScan;
 
 WorkWatch::WorkWatch(world::NetWorld& world, const node::Node& node, Hub& hub)
     : world_(world), node_(node), hub_(hub) {
@@ -21,8 +21,8 @@ WorkWatch::WorkWatch(world::NetWorld& world, const node::Node& node, Hub& hub)
                          std::bind_front(&WorkWatch::on_answers, this)});
 }
 
-WorkCensus::Replicas WorkWatch::replicas() const {
-  WorkCensus::Replicas all;
+WorkScan::Replicas WorkWatch::replicas() const {
+  WorkScan::Replicas all;
   for (const auto& [id, group] : node_.held_groups()) {
     node::StateSnapshot state = group->snapshot();
     if (state == nullptr || state->keys_dropped()) continue;
@@ -42,23 +42,23 @@ std::vector<uint64_t> WorkWatch::groups_with_slots() const {
   return groups;
 }
 
-void WorkWatch::step(const WorkCensus::Replicas& held) {
+void WorkWatch::step(const WorkScan::Replicas& held) {
   const Now now = world_.now();
-  census_.step(held, now);
-  if (census_.is_walking())
-    timer_ = world_.call_at(now.monotonic + WorkCensus::pause, [this] { step(replicas()); });
+  scan_.step(held, now);
+  if (scan_.is_walking())
+    timer_ = world_.call_at(now.monotonic + WorkScan::pause, [this] { step(replicas()); });
 }
 
 monitor::WorkMetrics WorkWatch::metrics() {
-  const WorkCensus::Replicas held = replicas();
-  if (!census_.is_walking()) step(held);
-  return census_.metrics(held, world_.now().wall);
+  const WorkScan::Replicas held = replicas();
+  if (!scan_.is_walking()) step(held);
+  return scan_.metrics(held, world_.now().wall);
 }
 
 std::vector<monitor::GroupWork> WorkWatch::own_report() {
-  const WorkCensus::Replicas held = replicas();
-  if (!census_.is_walking()) step(held);
-  return census_.report(held, world_.now().monotonic);
+  const WorkScan::Replicas held = replicas();
+  if (!scan_.is_walking()) step(held);
+  return scan_.report(held, world_.now().monotonic);
 }
 
 std::string WorkWatch::json_fields(const state::Account* reader, monitor::WorkDetail detail) {

@@ -1,4 +1,4 @@
-// Runs a node's census of the recipes (server/monitor/work_census.h), and asks the other nodes for theirs.
+// Runs a node's scan of the recipes (server/monitor/work_scan.h), and asks the other nodes for theirs.
 // Only a request begins a walk or a question, so a cluster that nobody watches spends nothing. A request is
 // answered at once, from what is known.
 #pragma once
@@ -9,8 +9,8 @@
 
 #include "coterie/server/host/node.h"
 #include "coterie/server/monitor/cluster_work.h"
-#include "coterie/server/monitor/work_census.h"
 #include "coterie/server/monitor/work_json.h"
+#include "coterie/server/monitor/work_scan.h"
 #include "coterie/server/net/net_world.h"
 
 namespace coterie::state {
@@ -37,9 +37,9 @@ class WorkWatch {
   std::string status(const state::Account* account);
   std::optional<Payload> on_question(const std::vector<std::string>& words);
   bool on_answers(uint64_t ticket, const std::vector<Payload>& answers);
-  monitor::WorkCensus::Replicas replicas() const;
+  monitor::WorkScan::Replicas replicas() const;
   std::vector<uint64_t> groups_with_slots() const;
-  void step(const monitor::WorkCensus::Replicas& held);
+  void step(const monitor::WorkScan::Replicas& held);
   std::vector<monitor::GroupWork> own_report();
 
   world::NetWorld& world_;
@@ -47,7 +47,7 @@ class WorkWatch {
   Hub& hub_;
   world::TimerId timer_ = 0;
   uint64_t ticket_ = 0;  // of the open question
-  monitor::WorkCensus census_;
+  monitor::WorkScan scan_;
   monitor::ClusterWork cluster_;
 };
 

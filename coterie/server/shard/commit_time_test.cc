@@ -36,12 +36,12 @@ class CommitTime : public ::testing::Test {
 
 TEST_F(CommitTime, IsThatOfOneGroupOrTwiceAsLong) {
   const double alone = median_time_of({"set", "a", "1"});
-  const double staged = median_time_of({"mset", "a", "1", "b", "1"}) / alone;
-  const double rehearsed = median_time_of({"msetex", "2", "a", "1", "b", "1"}) / alone;
-  RecordProperty("staged", std::to_string(staged));
-  RecordProperty("rehearsed", std::to_string(rehearsed));
-  EXPECT_LT(staged, 1.1);
-  EXPECT_LT(rehearsed, 2.1);
+  const double prepared = median_time_of({"mset", "a", "1", "b", "1"}) / alone;
+  const double speculated = median_time_of({"msetex", "2", "a", "1", "b", "1"}) / alone;
+  RecordProperty("staged", std::to_string(prepared));
+  RecordProperty("rehearsed", std::to_string(speculated));
+  EXPECT_LT(prepared, 1.1);
+  EXPECT_LT(speculated, 2.1);
 }
 
 TEST_F(CommitTime, ADeadCoordinatorHoldsItsKeysOnlyForAFewCommits) {

@@ -84,7 +84,7 @@ node::ShardHealth HealthWatch::health(const node::Shards& shards) const {
     }
     health.moves.push_back(std::move(move));
   }
-  health.routing = lanes_.counters();
+  health.routing = queues_.counters();
   return health;
 }
 

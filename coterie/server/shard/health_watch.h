@@ -7,15 +7,15 @@
 #include "coterie/server/node/messages/shard_health.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/moves/mover.h"
-#include "coterie/server/shard/router/lanes.h"
+#include "coterie/server/shard/router/connection_queues.h"
 
 namespace coterie::shard {
 
 class HealthWatch {
  public:
   // All outlive it. REQUIRES: groups.map() != nullptr
-  HealthWatch(const NodeGroups& groups, const Lanes& lanes, const Mover& mover)
-      : groups_(groups), lanes_(lanes), mover_(mover) {}
+  HealthWatch(const NodeGroups& groups, const ConnectionQueues& queues, const Mover& mover)
+      : groups_(groups), queues_(queues), mover_(mover) {}
 
   // Follows the progress of moves. It needs no turns of its own.
   void turn(Instant now);
@@ -31,7 +31,7 @@ class HealthWatch {
   node::GroupHealth health_of_control(const node::Shards& shards) const;
 
   const NodeGroups& groups_;
-  const Lanes& lanes_;
+  const ConnectionQueues& queues_;
   const Mover& mover_;
   std::map<GroupId, Progress> sources_;  // of moves
   Instant look_at_{INT64_MIN};

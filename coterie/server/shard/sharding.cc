@@ -40,13 +40,15 @@ SlotRepair::Options repair_options(world::World& world, const NodeGroups& groups
 }
 }  // namespace
 
-Sharding::Sharding(world::World& world, NodeGroups& groups, Lanes& all_lanes, bool was_running)
-    : lanes(all_lanes),
-      mover(groups, lanes.coordinator(), mover_options(world, groups)),
-      watch(groups, lanes, mover),
-      repair(groups, lanes.coordinator(), repair_options(world, groups, lanes.options().patience)),
+Sharding::Sharding(world::World& world, NodeGroups& groups, ConnectionQueues& all_queues,
+                   bool was_running)
+    : queues(all_queues),
+      mover(groups, queues.coordinator(), mover_options(world, groups)),
+      watch(groups, queues, mover),
+      repair(groups, queues.coordinator(),
+             repair_options(world, groups, queues.options().patience)),
       subscribers(world, groups),
-      loads(groups, lanes.slot_uses(), all_nodes_of(groups)),
+      loads(groups, queues.slot_uses(), all_nodes_of(groups)),
       reach(groups, was_running) {}
 
 void Sharding::turn(Instant now) {

@@ -8,19 +8,19 @@
 #include "coterie/server/shard/moves/slot_repair.h"
 #include "coterie/server/shard/placement/load_meter.h"
 #include "coterie/server/shard/reach_watch.h"
-#include "coterie/server/shard/router/lanes.h"
+#include "coterie/server/shard/router/connection_queues.h"
 
 namespace coterie::shard {
 
 struct Sharding {
   // `was_running`: the node has served clients without a map. All references outlive it.
-  Sharding(world::World& world, NodeGroups& groups, Lanes& all_lanes, bool was_running);
+  Sharding(world::World& world, NodeGroups& groups, ConnectionQueues& all_queues, bool was_running);
 
   void turn(Instant now);
   Instant next_deadline() const;
   void take_answers(node::Group::Answers& answers);  // appends them
 
-  Lanes& lanes;
+  ConnectionQueues& queues;
   Mover mover;
   HealthWatch watch;
   SlotRepair repair;

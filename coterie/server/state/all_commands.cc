@@ -1,7 +1,7 @@
 // See all_commands.h.
 #include "coterie/server/state/all_commands.h"
 
-#include "coterie/server/state/changes/follower_marks.h"
+#include "coterie/server/state/changes/sync_marks.h"
 #include "coterie/server/state/commands/admin/backup_times.h"
 #include "coterie/server/state/commands/admin/erasure_requests.h"
 #include "coterie/server/state/commands/changes/feed_commands.h"
@@ -73,7 +73,7 @@ const CommandTable& command_table() {
                                         prefix_commands(),
                                         backup_commands(),
                                         erasure_commands(),
-                                        follower_mark_commands(),
+                                        sync_mark_commands(),
                                         standby_commands(),
                                         probe_commands(),
                                         time_reset_commands(),

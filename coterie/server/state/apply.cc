@@ -29,12 +29,12 @@
 #include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/salvage.h"
-#include "coterie/server/state/scripting/dry_run.h"
+#include "coterie/server/state/scripting/script_speculation.h"
 #include "coterie/server/state/sharding/after_loss.h"
-#include "coterie/server/state/sharding/dry_run_copies.h"
 #include "coterie/server/state/sharding/expiry_sweep.h"
 #include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/sharding/speculation_copies.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/time_reset.h"
 
@@ -80,7 +80,7 @@ class Application {
     if (entry.kind != EntryKind::commands) return;
     const Payload body = entry.body();
     const Revision before = state_.revision;
-    if (!each_block(body.view(), [&](const BlockView& one) { block(one); })) {
+    if (!each_section(body.view(), [&](const SectionView& one) { block(one); })) {
       COTERIE_COVERAGE_MARK("apply: a malformed block");
     }
     keep_up_with_expiry(state_.revision.value - before.value);
@@ -140,8 +140,8 @@ class Application {
     executor_.serve_waiters();
   }
 
-  void block(const BlockView& block) {
-    const BlockHeader header = block.header();
+  void block(const SectionView& block) {
+    const SectionHeader header = block.header();
     if (!header.session) {
       block.each([this](uint64_t, const CommandView& command) { without_session(command); });
       executor_.serve_waiters();
@@ -275,11 +275,11 @@ class Application {
     stopped_ = true;
   }
 
-  void take_verdict(const CommandView& command) {
-    const std::optional<ScriptVerdict> verdict = ScriptVerdict::decode(command);
-    if (!verdict || state_.predates(Old::script_kills)) return;
-    executor_.script_terms().impose(*verdict);
-    effects_.verdict_for = verdict->session;
+  void take_ending(const CommandView& command) {
+    const std::optional<ScriptEnding> ending = ScriptEnding::decode(command);
+    if (!ending || state_.predates(Old::script_kills)) return;
+    executor_.script_terms().impose(*ending);
+    effects_.ending_for = ending->session;
   }
 
   void without_session(const CommandView& command) {
@@ -307,8 +307,8 @@ class Application {
         return skip_revisions(command);
       case control_recovered_number:
         return note_control_recovered(state_, command);
-      case script_verdict_number:
-        return take_verdict(command);
+      case script_ending_number:
+        return take_ending(command);
       case note_time_ahead_number:
         return note_time_ahead(state_, command);
       case reset_time_number:
@@ -468,7 +468,7 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
   if (impl_->shard != nullptr) trim_creations(*impl_);
   note_time_passed(*impl_, before_ms, revision_before);
   if (copies != nullptr && copies->is_watching()) copies->settle();
-  if (dry_runs_ != nullptr) dry_runs_->drop_ended(*impl_);
+  if (speculation_copies_ != nullptr) speculation_copies_->drop_ended(*impl_);
 }
 
 uint64_t State::first_step_meeting_lost_value(const Entry& entry,

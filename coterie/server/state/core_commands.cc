@@ -9,7 +9,7 @@
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
-#include "coterie/server/state/format/offers.h"
+#include "coterie/server/state/format/element_reservations.h"
 #include "coterie/server/state/text/errors.h"
 
 namespace coterie::state {
@@ -44,7 +44,7 @@ constexpr CommandDefinition core_definitions[] = {
      .family = Family::internal,
      .summary = "Takes a waiting request of the same session out of the line.",
      .arguments = "number"},
-    {.number = accept_offer_number,
+    {.number = accept_reservation_number,
      .name = "accept-offer",
      .arity = 2,
      .flags = flag_write,
@@ -152,7 +152,7 @@ constexpr CommandDefinition core_definitions[] = {
      .family = Family::internal,
      .summary = "Sets whether all voters keep values on their disks.",
      .arguments = "1 | 0"},
-    {.number = script_verdict_number,
+    {.number = script_ending_number,
      .name = "script-verdict",
      .arity = 5,
      .flags = flag_write,

@@ -169,7 +169,7 @@ void Evictor::decide(const State& state, Index index, PayloadBuilder& body) {
   quiet_from_ms_ = state.now_ms() + quiet_after_ms;
 
   PayloadBuilder commands;
-  BlockHeader header;
+  SectionHeader header;
   for (uint8_t db = 0; db < databases; ++db) {
     if (choice.keys[db].empty()) continue;
     encode_command(commands, number::evict, db, choice.keys[db]);
@@ -180,7 +180,7 @@ void Evictor::decide(const State& state, Index index, PayloadBuilder& body) {
     encode_command(commands, number::out_of_memory, 0, {&argument, 1});
     ++header.count;
   }
-  encode_block_header(body, header, commands.size());
+  encode_section_header(body, header, commands.size());
   body.append(commands.view());
 }
 

@@ -10,7 +10,7 @@
 #include "coterie/base/random.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/changes/follower_marks.h"
+#include "coterie/server/state/changes/sync_marks.h"
 #include "coterie/server/state/commands/admin/backup_times.h"
 #include "coterie/server/state/commands/admin/erasure_requests.h"
 #include "coterie/server/state/commands/admin/limit_changes.h"
@@ -30,15 +30,15 @@
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/quota_checks.h"
+#include "coterie/server/state/format/element_reservations.h"
 #include "coterie/server/state/format/eventual_write.h"
-#include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/salvage.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
-#include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/slot_keys.h"
+#include "coterie/server/state/sharding/speculation.h"
 #include "coterie/server/state/standby_commands.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/time_reset.h"
@@ -86,8 +86,8 @@ uint64_t answerable_bytes(const Execution& x, const Record& record, uint64_t saf
 
 // Whether the keys of a command hold so much that its reply might not take it all.
 bool may_take_too_much(const StateData& state, Execution& x) {
-  // A rehearsal does not have the large values, which stay with their owners.
-  if (x.context().rehearsal != nullptr) return true;
+  // A speculation does not have the large values, which stay with their owners.
+  if (x.context().speculation != nullptr) return true;
   const CommandDefinition& command = x.command();
   const uint64_t safe_bytes = x.reply().room() / 5;  // a reply adds framing, and prints scores
   uint64_t bytes = (command.flags & flag_needs_streams) != 0 ? streams::repeated_bytes_max(x) : 0;
@@ -219,8 +219,8 @@ void run_function(Execution& execution) {
   if (executor != nullptr && execution.command().has(flag_write) &&
       executor->pauses(execution.command()))
     return execution.reply().error(paused_error);
-  Rehearsal* rehearsal = execution.context().rehearsal;
-  rehearsal == nullptr ? run_handler(execution) : rehearsal->execute(execution);
+  Speculation* speculation = execution.context().speculation;
+  speculation == nullptr ? run_handler(execution) : speculation->execute(execution);
 }
 
 void run_handler(Execution& execution) {
@@ -275,7 +275,7 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
   context.large = large;
   context.executor = executor;
   if (executor != nullptr) {
-    context.rehearsal = executor->rehearsal();
+    context.speculation = executor->speculation();
     context.clock = &executor->clock();
     // A command across groups is split into reads and writes.
     context.holds_expiry = executor->is_importing() && state.shard != nullptr;
@@ -285,10 +285,10 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
   run_function(execution);
 }
 
-Executor::Executor(StateData& state, ApplyEffects& effects, Rehearsal* rehearsal)
+Executor::Executor(StateData& state, ApplyEffects& effects, Speculation* speculation)
     : state_(state),
       effects_(effects),
-      rehearsal_(rehearsal),
+      speculation_(speculation),
       entry_seed_(mix_seed(state.applied.value, static_cast<uint64_t>(state.now_ms))) {}
 
 const CommandDefinition* Executor::known(uint16_t number) const {
@@ -305,7 +305,7 @@ Execution::Context Executor::context(const CommandDefinition& command) {
 void Executor::fill_context(Execution::Context& context, const CommandDefinition& command) {
   fill_for_reading(context, state_);
   context.user = user_;
-  context.rehearsal = rehearsal_;
+  context.speculation = speculation_;
   context.holds_expiry = in_import_;
   if (command.kind == CommandClass::read) return;
   context.executor = this;
@@ -328,7 +328,7 @@ std::optional<uint64_t> Executor::next_chance() {
 }
 
 Reply Executor::execute(SessionId session, uint64_t number, const CommandView& request) {
-  if (state_.told_us != 0 && rehearsal_ == nullptr) keep_up_with_told_time(state_);
+  if (state_.told_us != 0 && speculation_ == nullptr) keep_up_with_told_time(state_);
   clock_.begin_request();
   request.args(args_);
   script_left_group_ = false;
@@ -340,15 +340,15 @@ Reply Executor::execute(SessionId session, uint64_t number, const CommandView& r
     if (refuse_request(state_, caller, *command, request.db(), args_, reply)) return reply.take();
     user_ = caller.user;
   }
-  if (rehearsal_ == nullptr && !rewrites_.admits(state_, request))
+  if (speculation_ == nullptr && !rewrites_.admits(state_, request))
     return reply_error(rewrite_refused_error);
   if (command == nullptr) {
     COTERIE_COVERAGE_MARK("apply: a command this version does not know");
     reply.error(fmt::format("ERR unknown command number {}", request.command()));
   } else if (command->number == number::cancel_request) {
     cancel(session, request.db(), args_, reply);
-  } else if (command->number == accept_offer_number) {
-    accept_offer(session, args_, reply);
+  } else if (command->number == accept_reservation_number) {
+    accept_reservation(session, args_, reply);
   } else if (command->number == number::count_subscribers) {
     count_subscribers(state_, session, args_, reply);
   } else if (command->number == number::drop_subscribers) {
@@ -362,10 +362,10 @@ Reply Executor::execute(SessionId session, uint64_t number, const CommandView& r
              arity_fits(*command, args_.size() + command->name_words)) {
     const Observation observation(state_.observer, *command, request.db(), args_, reply);
     Execution::Context with_leave = context(*command);
-    with_leave.may_block = rehearsal_ == nullptr;
+    with_leave.may_block = speculation_ == nullptr;
     Execution execution(with_leave, *command, request.db(), args_, reply);
     run_write(execution);
-    const auto& asked = execution.block_request();
+    const auto& asked = execution.blocking_request();
     if (asked && has_room_to_wait(state_, request, asked->keys.size())) {
       wait(session, number, request, *asked);
       return {};
@@ -396,8 +396,8 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
     return reply.error(standby_error);
   if (state_.shard != nullptr) [[unlikely]]
     count_catalog_change(state_, command);
-  if (rehearsal_ != nullptr && command.kind == CommandClass::internal) [[unlikely]]
-    rehearsal_->note_control_command(command, args);
+  if (speculation_ != nullptr && command.kind == CommandClass::internal) [[unlikely]]
+    speculation_->note_control_command(command, args);
   switch (command.number) {
     case number::exec:
       return run_transaction(command, args, reply);
@@ -439,8 +439,8 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
       return ask_erasure(state_, reply);
     case release_replies_number:
       return reply.simple("OK");
-    case follower_mark_number:
-      return apply_follower_mark(state_, args, reply);
+    case sync_mark_number:
+      return apply_sync_mark(state_, args, reply);
     case follow_clocks_number:
     case ask_time_reset_number:
       return ask_time_reset(state_, reply);
@@ -527,13 +527,13 @@ void Executor::run_guarded_write(Execution& x) {
 
 void Executor::begin_undo(std::optional<Undo>& undo) {
   undo.emplace(state_, effects_, pushed_, feeds_.journal(),
-               rehearsal_ != nullptr ? rehearsal_->steps() : 0);
-  undo->stand_within(dry_run_undo_);
+               speculation_ != nullptr ? speculation_->steps() : 0);
+  undo->stand_within(speculation_undo_);
 }
 
 void Executor::roll_back(Undo& undo) {
   undo.roll_back();
-  if (rehearsal_ != nullptr) rehearsal_->keep_steps(undo.steps_count());
+  if (speculation_ != nullptr) speculation_->keep_steps(undo.steps_count());
   const size_t messages = effects_.published.size() - published_before_;
   published_sums_.resize(std::min(published_sums_.size(), messages));
 }

@@ -1,6 +1,6 @@
 // The Executor carries out the commands of one entry, one after the other, on the state: data
 // commands by their handlers, and itself those that wrap others (EXEC, ONCE, FENCE) or are about
-// requests (cancellations and accepted offers).
+// requests (cancellations and accepted reservations).
 #pragma once
 
 #include <cstdint>
@@ -20,8 +20,8 @@
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/rewrite_budget.h"
+#include "coterie/server/state/scripting/script_ending.h"
 #include "coterie/server/state/scripting/script_host.h"
-#include "coterie/server/state/scripting/script_verdict.h"
 
 namespace coterie::state {
 
@@ -29,15 +29,15 @@ struct Supply;
 
 class Executor {
  public:
-  // `rehearsal`: it executes the data commands, and outlives the executor.
+  // `speculation`: it executes the data commands, and outlives the executor.
   // REQUIRES: `state` has the index and the time of the entry
-  Executor(StateData& state, ApplyEffects& effects, Rehearsal* rehearsal = nullptr);
+  Executor(StateData& state, ApplyEffects& effects, Speculation* speculation = nullptr);
   Executor(const Executor&) = delete;
   Executor& operator=(const Executor&) = delete;
 
   // Executes a request of a session. Empty: it waits, its reply comes later.
   Reply execute(SessionId session, uint64_t number, const CommandView& request);
-  // The waiters of this session take data at once, and all others get offers (offers.h). To be set
+  // The waiters of this session take data at once, and all others get reservations (element_reservations.h). To be set
   // before each request, and to 0 before changes that no node has sent.
   void set_sender(SessionId session) { sender_ = session; }
   // Serves who waits for keys that have been pushed to, or for streams that were removed, since the
@@ -55,15 +55,15 @@ class Executor {
   void answer(const Waiter& waiter, Reply reply);
   // The same without an answer.
   void remove_waiter(uint64_t waiter_id);
-  // For a waiter that is due. It is answered, gets a later deadline (stream_claims.h) or an offer, or its
-  // offer lapses.
+  // For a waiter that is due. It is answered, gets a later deadline (stream_claims.h) or a reservation, or its
+  // reservation lapses.
   void time_out(uint64_t waiter_id);
 
   // For scripts, which execute commands in turn.
   Execution::Context context(const CommandDefinition& command);
   void begin_undo(std::optional<Undo>& undo);
   void roll_back(Undo& undo);  // instead of Undo::roll_back()
-  Rehearsal* rehearsal() const { return rehearsal_; }
+  Speculation* speculation() const { return speculation_; }
   RequestClock& clock() { return clock_; }
   ScriptCache& scripts() { return state_.scripts; }
   Libraries& libraries() { return state_.libraries; }
@@ -87,12 +87,14 @@ class Executor {
   const CommandDefinition* known(uint16_t number) const;
   // A script of the last request came upon a key that it cannot have here, and was undone.
   bool script_left_group() const { return script_left_group_; }
-  // Executes a command of a committed transaction, which was admitted when it was rehearsed.
+  // Executes a command of a committed transaction, which was admitted when it was executed speculatively.
   void execute_step(const CommandDefinition& command, const CommandView& request, uint64_t chance,
                     ReplyBuilder& reply);
-  // From now on `rehearsal` executes the data commands, and each new Undo stands within `undo`. Two null
+  // From now on `speculation` executes the data commands, and each new Undo stands within `undo`. Two null
   // pointers end that.
-  void try_with(Rehearsal* rehearsal, Undo* undo) { rehearsal_ = rehearsal, dry_run_undo_ = undo; }
+  void try_with(Speculation* speculation, Undo* undo) {
+    speculation_ = speculation, speculation_undo_ = undo;
+  }
   // As answer(), for a waiter that has left its lines.
   void deliver(const Waiter& waiter, Reply reply);
   // Hands a blocking command back to its router if a key is locked or has moved. False: none is.
@@ -149,11 +151,12 @@ class Executor {
                     ReplyBuilder& reply);
   std::optional<uint64_t> next_chance();
   // From here on in executor_waiters.cc.
-  void accept_offer(SessionId session, std::span<const std::string_view> args, ReplyBuilder& reply);
+  void accept_reservation(SessionId session, std::span<const std::string_view> args,
+                          ReplyBuilder& reply);
   void cancel(SessionId session, uint8_t db, std::span<const std::string_view> args,
               ReplyBuilder& reply);
   void wait(SessionId session, uint64_t number, const CommandView& command,
-            const Execution::BlockRequest& request);
+            const Execution::BlockingRequest& request);
   void serve_concerned_waiters();
   void refuse_revoked_waiters();
   void push_swapped_keys();
@@ -162,17 +165,17 @@ class Executor {
   void serve_accepted(uint64_t waiter_id);
   // In a sharded cluster, before a waiter is asked again. True: it has been dealt with.
   bool is_intercepted(const Waiter& waiter, std::string_view key);
-  // Serves the waiter if it may be served now, or makes it an offer.
+  // Serves the waiter if it may be served now, or gives it a reservation.
   void ask_again(Waiter waiter, std::string_view key);
   void run_waiter(const Waiter& waiter, std::string_view key);
-  void offer(const Waiter& waiter, const Supply& supply);
+  void reservation(const Waiter& waiter, const Supply& supply);
   void tell_node(const Waiter& waiter, Reply reply);
 
   StateData& state_;
   Revision swap_served_ = state_.creations.last_swap();
   ApplyEffects& effects_;
-  Rehearsal* rehearsal_;
-  Undo* dry_run_undo_ = nullptr;
+  Speculation* speculation_;
+  Undo* speculation_undo_ = nullptr;
   std::vector<std::string_view> args_;
   std::vector<std::pair<uint8_t, Bytes>> pushed_;
   FeedWriter feeds_{state_, effects_, pushed_};
@@ -190,7 +193,7 @@ class Executor {
   uint32_t user_ = 0;            // of the request that is being executed
   bool users_changed_ = false;   // since the waiters were last checked
   SessionId sender_;
-  uint64_t accepted_ = 0;  // the waiter whose offer this request has accepted
+  uint64_t accepted_ = 0;  // the waiter whose reservation this request has accepted
   // In a sharded cluster (group_executor.h).
   std::optional<uint64_t> fixed_chance_;  // of the step that is being executed
   uint64_t awaiters_woken_ = 0;           // for the key that is being served
@@ -214,7 +217,7 @@ bool may_feed_indexes(const CommandDefinition& command);
 
 // Calls the handler of a command whose arity fits.
 void run_handler(Execution& execution);
-// The same, unless the command is part of a rehearsal, which then executes it.
+// The same, unless the command is part of a speculation, which then executes it.
 void run_function(Execution& execution);
 
 // Serves a read, a script that cannot write, and number::revisions. `large`: for a reply that is not to be

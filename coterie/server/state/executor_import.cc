@@ -14,8 +14,8 @@
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/imported_commands.h"
 #include "coterie/server/state/executor.h"
-#include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/sharding/speculation.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -153,12 +153,12 @@ bool refuse_import_step(const StateData& state, uint32_t user,
 void Executor::run_import(std::span<const std::string_view> args, ReplyBuilder& reply) {
   const std::string_view action = args[0];
   const bool of_standby = begins_standby(state_, args);
-  // The control group's step was checked in the rehearsal.
+  // The control group's step was checked in the speculation.
   if ((of_standby || is_standby(state_)) && !same_word(action, "status") && !fixed_chance_ &&
       !may_manage_standby(state_, user_))
     return reply.error("NOPERM a standby is managed only by a user who has all permissions");
-  if (rehearsal_ != nullptr && (same_word(action, "begin") || same_word(action, "end")))
-    rehearsal_->note_control_command(*command_by_number(import_record_number), args);
+  if (speculation_ != nullptr && (same_word(action, "begin") || same_word(action, "end")))
+    speculation_->note_control_command(*command_by_number(import_record_number), args);
   args = args.subspan(1);
   if (same_word(action, "status") && args.empty()) return reply_import_status(state_, reply);
   if (same_word(action, "begin") &&
@@ -177,7 +177,7 @@ void Executor::run_import(std::span<const std::string_view> args, ReplyBuilder& 
   reply.error(errors::syntax);
 }
 
-// The step of the control group, which has held the import's lock since the rehearsal.
+// The step of the control group, which has held the import's lock since the speculation.
 void Executor::run_import_record(std::span<const std::string_view> args, ReplyBuilder& reply) {
   if (state_.shard == nullptr) return reply.error(errors::syntax);
   if (!same_word(args[0], "step")) {
@@ -224,9 +224,9 @@ void Executor::run_import_step(std::span<const std::string_view> args, ReplyBuil
     } else {
       run(*one.command, one.db, one.args(), own);
     }
-    if (rehearsal_ != nullptr && own.view().starts_with("-OOM")) {  // nothing is written yet
+    if (speculation_ != nullptr && own.view().starts_with("-OOM")) {  // nothing is written yet
       in_import_ = false;
-      rehearsal_->keep_steps(0);
+      speculation_->keep_steps(0);
       return reply.raw(own.view());
     }
     if (has_failed(own.view())) {
@@ -240,11 +240,11 @@ void Executor::run_import_step(std::span<const std::string_view> args, ReplyBuil
   record.step = step;
   record.position = position_after_step(record, args[2]);
   reply_import_failures(record, reply);
-  if (rehearsal_ != nullptr) {
+  if (speculation_ != nullptr) {
     const std::string failed = std::to_string(record.failed);
     const std::string_view progress[] = {"step", args[1],        record.position,
                                          failed, record.failure, has_emptied ? "emptied" : ""};
-    rehearsal_->note_control_command(*command_by_number(import_record_number), progress);
+    speculation_->note_control_command(*command_by_number(import_record_number), progress);
   }
   store_import_record(state_, std::move(record));
 }

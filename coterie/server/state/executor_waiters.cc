@@ -1,4 +1,4 @@
-// See executor.h: requests that wait (requests/waiters.h), and the offers that are made to them (offers.h).
+// See executor.h: requests that wait (requests/waiters.h), and the reservations that are made for them (element_reservations.h).
 #include <algorithm>
 #include <utility>
 
@@ -12,10 +12,10 @@
 #include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/standby.h"
+#include "coterie/server/state/element_reservations.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/cancellation.h"
-#include "coterie/server/state/offers.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/text/replies.h"
@@ -98,7 +98,7 @@ bool waits_to_claim(const Waiter& waiter) {
 }
 
 void Executor::wait(SessionId session, uint64_t number, const CommandView& command,
-                    const Execution::BlockRequest& request) {
+                    const Execution::BlockingRequest& request) {
   Waiter waiter;
   waiter.session = session;
   waiter.number = number;
@@ -118,7 +118,7 @@ void Executor::answer(const Waiter& waiter, Reply reply) {
 
 void Executor::remove_waiter(uint64_t waiter_id) {
   const Waiter& waiter = *state_.waiters.find(waiter_id);
-  if (waiter.offer) pushed_.emplace_back(waiter.db, waiter.offer->key);
+  if (waiter.reservation) pushed_.emplace_back(waiter.db, waiter.reservation->key);
   state_.waiters.remove(waiter_id);
 }
 
@@ -137,15 +137,17 @@ void Executor::tell_node(const Waiter& waiter, Reply reply) {
 
 void Executor::time_out(uint64_t waiter_id) {
   const Waiter waiter = *state_.waiters.find(waiter_id);
-  if (waiter.offer) {
+  if (waiter.reservation) {
     COTERIE_COVERAGE_MARK("waiter: an offer lapses");
-    state_.waiters.set_offer(waiter_id, Offer{waiter.offer->key, waiter.offer->group});
-    pushed_.emplace_back(waiter.db, waiter.offer->key);
+    state_.waiters.set_reservation(
+        waiter_id, ElementReservation{waiter.reservation->key, waiter.reservation->group});
+    pushed_.emplace_back(waiter.db, waiter.reservation->key);
     return;
   }
   // It must not be told that there was nothing while its keys hold reserved elements.
-  if (!state_.predates(Old::offers)) {
-    if (const auto supply = supply_for(state_, waiter, waiter.keys)) return offer(waiter, *supply);
+  if (!state_.predates(Old::reservations)) {
+    if (const auto supply = supply_for(state_, waiter, waiter.keys))
+      return reservation(waiter, *supply);
   }
   if (waits_to_claim(waiter)) {
     ask_again(waiter, "");
@@ -155,29 +157,30 @@ void Executor::time_out(uint64_t waiter_id) {
   answer(waiter, reply_of_timeout());
 }
 
-void Executor::offer(const Waiter& waiter, const Supply& supply) {
-  const bool is_silent = state_.waiters.has_lapsed_offer(waiter.session);
-  const int64_t until_ms = is_silent ? Offer::lapsed : state_.now_ms + offer_reserves_ms;
-  state_.waiters.set_offer(waiter.id, Offer{supply.key, supply.group, until_ms});
-  tell_node(waiter, Payload::copy_of(offer_notice));
+void Executor::reservation(const Waiter& waiter, const Supply& supply) {
+  const bool is_silent = state_.waiters.has_lapsed_reservation(waiter.session);
+  const int64_t until_ms =
+      is_silent ? ElementReservation::lapsed : state_.now_ms + reservation_holds_ms;
+  state_.waiters.set_reservation(waiter.id, ElementReservation{supply.key, supply.group, until_ms});
+  tell_node(waiter, Payload::copy_of(reservation_notice));
 }
 
-void Executor::accept_offer(SessionId session, std::span<const std::string_view> args,
-                            ReplyBuilder& reply) {
+void Executor::accept_reservation(SessionId session, std::span<const std::string_view> args,
+                                  ReplyBuilder& reply) {
   const auto number = named_request(args);
   if (!number) return reply.error("ERR malformed acceptance of an offer");
   const auto id = state_.waiters.of_request(session, *number);
   const Waiter* waiter = id ? state_.waiters.find(*id) : nullptr;
-  if (waiter == nullptr || !waiter->offer) return reply.integer(0);
+  if (waiter == nullptr || !waiter->reservation) return reply.integer(0);
   accepted_ = waiter->id;
-  pushed_.emplace_back(waiter->db, waiter->offer->key);
+  pushed_.emplace_back(waiter->db, waiter->reservation->key);
   reply.integer(1);
 }
 
-// What was offered may be gone, and its other keys may have been filled while it stood in no line.
+// What was reserved may be gone, and its other keys may have been filled while it stood in no line.
 void Executor::serve_accepted(uint64_t waiter_id) {
-  const Bytes offered = state_.waiters.find(waiter_id)->offer->key;
-  state_.waiters.set_offer(waiter_id, std::nullopt);
+  const Bytes offered = state_.waiters.find(waiter_id)->reservation->key;
+  state_.waiters.set_reservation(waiter_id, std::nullopt);
   const Waiter waiter = *state_.waiters.find(waiter_id);
   const auto still_waits_after = [&](const Bytes& key) {
     if (!is_intercepted(waiter, key.view())) run_waiter(waiter, key.view());
@@ -193,7 +196,7 @@ void Executor::serve_accepted(uint64_t waiter_id) {
 // Waiters stay with the number of their database, so SWAPDB may have brought any of their keys.
 void Executor::push_swapped_keys() {
   state_.waiters.visit(0, [&](const Waiter& waiter) {
-    if (waiter.offer || state_.creations.last_swap(waiter.db) <= swap_served_) return true;
+    if (waiter.reservation || state_.creations.last_swap(waiter.db) <= swap_served_) return true;
     for (const Bytes& key : waiter.keys) {
       const bool first_in_line = state_.waiters.next(waiter.db, key.view(), 0)->id == waiter.id;
       if (first_in_line) pushed_.emplace_back(waiter.db, key);
@@ -252,7 +255,7 @@ void Executor::serve_concerned_waiters() {
 void Executor::serve_removed(const Keyspace::RemovedStream& removed) {
   std::vector<Waiter> concerned;
   const auto consider = [&](const Waiter& waiter) {
-    if (waiter.db == removed.db && waiter.needs_streams && !waiter.offer)
+    if (waiter.db == removed.db && waiter.needs_streams && !waiter.reservation)
       concerned.push_back(waiter);
     return true;
   };
@@ -316,14 +319,14 @@ bool Executor::is_intercepted(const Waiter& waiter, std::string_view key) {
 
 void Executor::ask_again(Waiter waiter, std::string_view key) {
   if (is_intercepted(waiter, key)) return;
-  if (!state_.predates(Old::offers)) {
+  if (!state_.predates(Old::reservations)) {
     // A consumer reads all its streams whenever it is asked.
     const Bytes pushed(key);
     const auto supply = supply_for(
         state_, waiter,
         waiter.needs_streams ? std::span<const Bytes>(waiter.keys) : std::span(&pushed, 1));
     if (supply && supply->reserved) return;
-    if (supply && waiter.session != sender_) return offer(waiter, *supply);
+    if (supply && waiter.session != sender_) return reservation(waiter, *supply);
   }
   run_waiter(waiter, key);
 }

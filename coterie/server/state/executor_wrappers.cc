@@ -25,8 +25,8 @@
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/sharding/admission.h"
-#include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/sharding/scope.h"
+#include "coterie/server/state/sharding/speculation.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -182,10 +182,10 @@ bool Executor::guards_hold(std::string_view encoded, ReplyBuilder& reply) const 
     reply.error("ERR malformed transaction");
     return false;
   }
-  const GuardVerdict verdict = judge_guards(state_, *guards);
-  if (verdict == GuardVerdict::fails) reply.null_array();
-  if (verdict == GuardVerdict::in_doubt) reply.error(guard_in_doubt_error);
-  return verdict == GuardVerdict::holds;
+  const GuardOutcome verdict = judge_guards(state_, *guards);
+  if (verdict == GuardOutcome::fails) reply.null_array();
+  if (verdict == GuardOutcome::in_doubt) reply.error(guard_in_doubt_error);
+  return verdict == GuardOutcome::holds;
 }
 
 void read_transaction(const StateData& state, uint64_t chance, std::string_view commands,
@@ -386,8 +386,8 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   if (is_in_doubt(state_)) return;
   Reply kept = retention ? Payload::copy_of(reply.view()) : own.take();
   if (!retention) reply.raw(kept.view());
-  if (rehearsal_ != nullptr)
-    rehearsal_->note_control_step(OnceStep{std::string(client), *number, kept, hash});
+  if (speculation_ != nullptr)
+    speculation_->note_control_step(OnceStep{std::string(client), *number, kept, hash});
   state_.once.keep(client, *number, std::move(kept), state_.steady_ms(), retention, hash);
 }
 
@@ -426,8 +426,8 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
         fmt::format("ERR FENCE knows {} resources, its most: use fewer resource names",
                     Limits::fence_resources_max));
   }
-  if (rehearsal_ != nullptr)
-    rehearsal_->note_control_step(FenceStep{std::string(resource), *token});
+  if (speculation_ != nullptr)
+    speculation_->note_control_step(FenceStep{std::string(resource), *token});
   run(*command, db, words.subspan(command->name_words), reply);
   if (before && is_taken_back()) state_.fences = *std::move(before);
 }

@@ -43,7 +43,7 @@ constexpr CommandDefinition shard_definitions[] = {
      .family = Family::internal,
      .summary = "A step of a transaction across groups or of a slot move, or a change of the map.",
      .arguments = "operation"},
-    {.number = number::staging,
+    {.number = number::parallel_commit,
      .name = "staging",
      .arity = -2,
      .flags = flag_write | flag_blocking | flag_refused_in_multi,
@@ -51,7 +51,7 @@ constexpr CommandDefinition shard_definitions[] = {
      .family = Family::internal,
      .summary = "A step of a transaction across groups that takes one commit.",
      .arguments = "operation [commands]"},
-    {.number = number::rehearse,
+    {.number = number::speculate,
      .name = "rehearse",
      .arity = 2,
      .flags = flag_readonly | flag_refused_in_multi,
@@ -59,7 +59,7 @@ constexpr CommandDefinition shard_definitions[] = {
      .family = Family::internal,
      .summary = "Fetches locked keys, and tries commands on a copy of them.",
      .arguments = "request"},
-    {.number = number::dry_run,
+    {.number = number::speculate_on_copy,
      .name = "trial",
      .arity = 2,
      .flags = flag_readonly | flag_refused_in_multi,
@@ -191,8 +191,8 @@ Reply GroupExecutor::execute_in_group(const Origin& origin) {
     if (command->number == number::routed)
       return with_scripts_trimmed(state_, run_routed(origin, true));
     if (command->number == number::shard_operation) return run_operation(origin);
-    if (command->number == number::staging)
-      return with_scripts_trimmed(state_, run_staging(origin));
+    if (command->number == number::parallel_commit)
+      return with_scripts_trimmed(state_, run_parallel_commit(origin));
     // Only the node's own requests come without the router.
     if (command->kind != CommandClass::internal || command->reach != Reach::control)
       return refusal_answer(Refusal::unrouted, origin.request.bytes());
@@ -221,8 +221,8 @@ Reply GroupExecutor::tell_budget(const StateData& state) {
 }
 
 std::optional<Reply> GroupExecutor::run_within_grants(const Origin& origin, bool adds_data,
-                                                      bool surveyed) {
-  BudgetCheck check(state_, {.surveyed = surveyed});
+                                                      bool usage_polled) {
+  BudgetCheck check(state_, {.usage_polled = usage_polled});
   const Revision before = state_.revision;
   Reply reply;
   if (check.admits(adds_data, origin.request.size_bytes()))
@@ -283,10 +283,10 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
       break;
     saved.restore(outcome.replies.size(), inner->caller().user);
     auto executed = run_within_grants({origin.session, origin.number, *inner},
-                                      may_add_data(*command, args), header->surveyed);
+                                      may_add_data(*command, args), header->usage_polled);
     if (!executed) {
       executor_.script_terms().end_set_aside();
-      outcome.refusal = Refusal::needs_survey;
+      outcome.refusal = Refusal::needs_usage_poll;
       break;
     }
     Reply& reply = *executed;

@@ -2,7 +2,7 @@
 // commands as far as their keys are here and not locked, and takes part in transactions across groups.
 // It gets the requests of one entry first, and passes their commands on to the Executor, which never
 // calls it. The routed commands are in group_executor.cc, the locks and decisions in
-// group_executor_locks.cc, the votes in group_executor_staging.cc,
+// group_executor_locks.cc, the votes in group_executor_parallel_commit.cc,
 // and the steps in group_executor_steps.cc and group_executor_changes.cc.
 //
 // A request that meets a lock waits as BLPOP does, in the line of a key that stands for the holder. So
@@ -17,14 +17,14 @@
 #include <utility>
 
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 #include "coterie/server/state/sharding/shard_state.h"
-#include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::state {
 
 struct RoutedScratch;
-struct StageCommands;
-class DryRunCopies;
+struct PrepareCommands;
+class SpeculationCopies;
 
 class GroupExecutor {
  public:
@@ -38,8 +38,8 @@ class GroupExecutor {
     return execute_in_group({session, number, request});
   }
 
-  // Serves number::rehearse and number::dry_run (group_executor_dry_runs.cc).
-  static Reply rehearse(const StateData& state, const Rehearse& asked, DryRunCopies& copies);
+  // Serves number::speculate and number::speculate_on_copy (group_executor_speculation.cc).
+  static Reply speculate(const StateData& state, const Speculate& asked, SpeculationCopies& copies);
   // Likewise number::key_usage.
   static void tell_usage(const StateData& state, uint8_t db, std::string_view key,
                          ReplyBuilder& reply);
@@ -75,7 +75,7 @@ class GroupExecutor {
   Reply execute_in_group(const Origin& origin);
   Reply run_routed(const Origin& origin, bool may_wait);
   // None: it is in doubt whether there is room, and nothing was done.
-  std::optional<Reply> run_within_grants(const Origin& origin, bool adds_data, bool surveyed);
+  std::optional<Reply> run_within_grants(const Origin& origin, bool adds_data, bool usage_polled);
   void load_scripts(const RoutedHeader& header);
   void wait(const Origin& origin, std::vector<std::string_view> keys, int64_t deadline_ms);
   void serve_line_of(const TransactionId& holder);
@@ -100,15 +100,16 @@ class GroupExecutor {
   void grant_waiting();
   void wake_awaiters(const LockSet& released);
 
-  Reply run_staging(const Origin& origin);
-  Reply begin_stage(const Origin& origin, const Stage& stage);
-  void resume_stage(const TransactionId& id);
-  Reply vote(const Origin& origin, const Stage& stage, StageCommands& commands, bool has_waited);
+  Reply run_parallel_commit(const Origin& origin);
+  Reply begin_prepare(const Origin& origin, const Prepare& prepare);
+  void resume_prepare(const TransactionId& id);
+  Reply vote(const Origin& origin, const Prepare& prepare, PrepareCommands& commands,
+             bool has_waited);
   Reply poll(const Poll& poll);
   Reply withdraw(const Withdraw& withdraw);
-  Reply settle(const Settle& settle);
+  Reply finish_prepared(const FinishPrepared& finish_prepared);
   Reply delegate(const Delegate& delegate);
-  bool carry_out(const Verdict& verdict);
+  bool carry_out(const CommitDecision& decision);
   void decide(const TransactionId& id, const Terms& others);
 
   // `is_decided`: the transaction was committed before this request.
@@ -121,7 +122,7 @@ class GroupExecutor {
   Reply run_step(const Step& step);
   Reply run_command_step(const CommandStep& step);
   // On a copy of the state. Returns an error, or nothing.
-  Reply try_steps(const Rehearse& asked, DryRunCopies& copies, Rehearsed& rehearsed);
+  Reply try_steps(const Speculate& asked, SpeculationCopies& copies, Speculated& speculated);
   Crossed try_crossing(const CommandStep& step, const Crossing& crossing);
   void run_result_step(const ResultStep& step);
   void run_feed_rules_step(const FeedRulesStep& step);
@@ -134,8 +135,8 @@ class GroupExecutor {
   StateData& state_;
   std::shared_ptr<RoutedScratch> routed_;  // shared by the routed requests of this entry
   uint64_t inner_step_ = 0;
-  bool is_dry_run_ = false;  // steps are tried on a copy, within the memory of the nodes
-  bool slots_left_ = false;  // since the waiters were last checked
+  bool is_speculating_ = false;  // steps are tried on a copy, within the memory of the nodes
+  bool slots_left_ = false;      // since the waiters were last checked
 };
 
 }  // namespace coterie::state

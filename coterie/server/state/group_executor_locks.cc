@@ -117,7 +117,7 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
   const ShardState& shard = *state_.shard;
   if (shard.retired) return refuse_lock(moved);
   if (lock.shared && state_.predates(Old::reads_without_locks)) return refuse_lock(behind);
-  if (lock.rank != 0 && state_.predates(Old::ranked_locks)) return refuse_lock(behind);
+  if (lock.timestamp != 0 && state_.predates(Old::timestamped_locks)) return refuse_lock(behind);
   if (shard.catalog_version < lock.catalog) return refuse_lock(behind);
   if (time_reset_bars_lock(state_, lock.catalog)) return refuse_lock(aborted);
   if (const auto refusal = refusal_of_names(state_, lock)) return refuse_lock(*refusal);
@@ -132,10 +132,12 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
   if (!locks) return refuse_lock(moved);
   const bool is_free = shard.locks.is_free(lock.id, *locks, lock.shared);
   if (!is_free && (!lock.waits || lock.extends)) return refuse_lock(busy);
-  if (!is_free && lock.rank != 0) {
-    if (const auto barrier = shard.locks.barrier(*locks, lock.rank)) {
-      return encode_answer(Locked{
-          .outcome = busy, .epoch = shard.epoch, .rank = barrier->rank, .holder = barrier->holder});
+  if (!is_free && lock.timestamp != 0) {
+    if (const auto barrier = shard.locks.barrier(*locks, lock.timestamp)) {
+      return encode_answer(Locked{.outcome = busy,
+                                  .epoch = shard.epoch,
+                                  .timestamp = barrier->timestamp,
+                                  .holder = barrier->holder});
     }
   }
   if (!executor_.rewrites().admits(state_, origin.request))
@@ -148,7 +150,7 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
                                        .patience_ms = lock.patience_ms,
                                        .locks = *locks,
                                        .shared = lock.shared,
-                                       .lock_rank = lock.rank});
+                                       .lock_timestamp = lock.timestamp});
   }
   if (is_free) return grant(lock, *locks, false);
   wait(origin, {line_of("lock", lock.id)}, no_deadline);
@@ -167,7 +169,7 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks, bool has_wait
   }
   if (lock.shared) return encode_answer(locked);
   note_uses(state_, lock.keys);
-  locked.has_waited = has_waited && lock.rank != 0;
+  locked.has_waited = has_waited && lock.timestamp != 0;
   locked.told_us = state_.told_us;
   locked.catalog = shard.catalog_version;
   locked.clock = shard.feed_clock;
@@ -175,11 +177,11 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks, bool has_wait
   if (!lock.slots.empty()) locked.feed_rules = encode_feed_rules(state_, shard.feeds_version);
   if (lock.collects) locked.offered = offer_entries(state_, lock);
   if (!lock.slots.empty() && lock.import == 0) locked.creations = encode_recent_creations(state_);
-  const GuardVerdict verdict = judge_guards(state_, lock.guards);
-  locked.guards_hold = verdict == GuardVerdict::holds;
-  locked.guards_in_doubt = verdict == GuardVerdict::in_doubt;
+  const GuardOutcome verdict = judge_guards(state_, lock.guards);
+  locked.guards_hold = verdict == GuardOutcome::holds;
+  locked.guards_in_doubt = verdict == GuardOutcome::in_doubt;
   if (lock.db < databases) {
-    locked.may_expire = lock.rank != 0 && lock.wakes && has_key_with_deadline(state_, lock);
+    locked.may_expire = lock.timestamp != 0 && lock.wakes && has_key_with_deadline(state_, lock);
     if (lock.budget && state_.budget != nullptr) {
       locked.budget = encode_answer(offer_budget(state_, lock, *lock.budget));
     } else {
@@ -190,7 +192,7 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks, bool has_wait
   if ((lock.all || !lock.names.empty()) && !state_.predates(Old::prefix_rules))
     locked.prefix_rules = version_of(state_.keyspace.prefix_rules()) + 1;
   for (const NameQuestion& question : lock.questions)
-    locked.verdicts.push_back(verdict_on(state_, question));
+    locked.name_answers.push_back(name_answer_to(state_, question));
   if (lock.all) locked.owned = ranges_of(shard.owned);
   return encode_answer(locked);
 }
@@ -198,8 +200,8 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks, bool has_wait
 void GroupExecutor::grant_waiting() {
   for (const TransactionId& id : state_.shard->locks.waiting()) {
     if (!state_.shard->locks.is_free(id, state_.shard->locks.find(id)->locks)) continue;
-    if (state_.shard->locks.find(id)->is_staged()) {
-      resume_stage(id);
+    if (state_.shard->locks.find(id)->is_prepared()) {
+      resume_prepare(id);
       continue;
     }
     const Waiter* next = state_.waiters.next(0, line_of("lock", id), 0);
@@ -235,13 +237,13 @@ void GroupExecutor::release(const TransactionId& id, Payload parts_to_keep) {
   LockTable& locks = shard_for_write(state_).locks;
   wake_awaiters(locks.find(id)->locks);
   const bool has_slots = !locks.find(id)->locks.slots.empty();
-  const bool is_staged = locks.find(id)->is_staged();
+  const bool is_prepared = locks.find(id)->is_prepared();
   parts_to_keep.empty() ? locks.remove(id) : locks.commit(id, std::move(parts_to_keep));
   if (state_.waiters.empty()) return;
   if (const Waiter* waiter = state_.waiters.next(0, line_of("lock", id), 0)) {
     const Vote absent{.outcome = Vote::Outcome::absent, .epoch = state_.shard->epoch};
     executor_.answer(Waiter(*waiter),
-                     is_staged ? encode_vote(absent) : refuse_lock(Locked::Outcome::aborted));
+                     is_prepared ? encode_vote(absent) : refuse_lock(Locked::Outcome::aborted));
   }
   if (has_slots && std::exchange(slots_left_, false)) interrupt_waiters_of_moved_keys();
 }

@@ -31,7 +31,7 @@ namespace {
 
 // While it exists, the state has the time and the revision of a step, and no limit can refuse the step.
 // Both can be lower than the state's own, but not lower than those of the step's keys, which have been
-// locked since the rehearsal.
+// locked since the speculation.
 class StepConditions {
  public:
   StepConditions(StateData& state, int64_t time_ms, Revision revision)
@@ -94,7 +94,7 @@ void break_feeds(StateData& state, uint8_t db, std::optional<std::string_view> k
 }  // namespace
 
 void GroupExecutor::apply_part(const TransactionId& id, const Part& part, bool is_decided) {
-  // The client's node has counted the commands when it rehearsed them.
+  // The client's node has counted the commands when it executed them speculatively.
   if (state_.observer != nullptr) state_.observer->clear_origin();
   state_.now_ms = std::max(state_.now_ms, part.time_ms);
   raise_told_time(state_, part.told_us);
@@ -261,7 +261,7 @@ Reply GroupExecutor::run_command_step(const CommandStep& step) {
   std::optional<StepConditions> conditions;
   if (command->reach != Reach::control) conditions.emplace(state_, step.time_ms, step.revision);
   executor_.set_importing(step.imported);
-  if (conditions && is_dry_run_) conditions->keep_memory_limits();
+  if (conditions && is_speculating_) conditions->keep_memory_limits();
   executor_.execute_step(*command, *request, step.chance, reply);
   executor_.set_importing(false);
   return reply.take();

@@ -9,7 +9,7 @@
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/execution.h"
 #include "coterie/server/state/execution/nesting.h"
-#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/format/leader_section.h"
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/scope.h"
@@ -159,7 +159,7 @@ bool may_use_cold_values(const StateData& state, const Entry& entry) {
   const CommandTest test = [&](const CommandDefinition& command, uint8_t db, auto args) {
     return command_may_use_cold_values(state, command, db, args, keys);
   };
-  (void)each_block(entry.body().view(), [&](const BlockView& block) {
+  (void)each_section(entry.body().view(), [&](const SectionView& block) {
     if (!block.header().session) return;
     block.each(
         [&](uint64_t, const CommandView& request) { may = may || any_command_in(request, test); });

@@ -15,8 +15,8 @@
 #include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/needed_elements.h"
 #include "coterie/server/state/read_part.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 #include "coterie/server/state/sharding/shard_state.h"
-#include "coterie/server/state/sharding/staging.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/values/collection_trees.h"
 #include "coterie/server/state/values/value_content.h"
@@ -166,18 +166,19 @@ void want_for_operation(const StateData& state, const Operation& operation, Want
     want_for_steps(state, finish->part.steps, wanted);
 }
 
-void want_for_verdicts(const StateData& state, const Settle& settle, WantedValues& wanted) {
-  for (const Verdict& verdict : settle.verdicts) {
-    const GroupTransaction* staged = state.shard->locks.find(verdict.id);
-    if (verdict.commits && staged != nullptr && staged->is_staged())
-      want_for_steps(state, part_of(decode_staged_part(staged->parts), verdict).steps, wanted);
+void want_for_decisions(const StateData& state, const FinishPrepared& settle,
+                        WantedValues& wanted) {
+  for (const CommitDecision& decision : settle.decisions) {
+    const GroupTransaction* prepared = state.shard->locks.find(decision.id);
+    if (decision.commits && prepared != nullptr && prepared->is_prepared())
+      want_for_steps(state, part_of(decode_prepared_part(prepared->parts), decision).steps, wanted);
   }
 }
 
 void want_for_internal(const StateData& state, uint16_t command,
                        std::span<const std::string_view> args, WantedValues& wanted) {
   if (args.size() == 2 &&
-      (command == number::exec || command == number::routed || command == number::staging))
+      (command == number::exec || command == number::routed || command == number::parallel_commit))
     return want_for_commands(state, args[1], wanted, command != number::exec);
   if (args.size() != 1 || state.shard == nullptr) return;
   const auto bytes = [&] { return Payload::copy_of(args[0]); };
@@ -189,8 +190,8 @@ void want_for_internal(const StateData& state, uint16_t command,
   } else if (command == number::shard_operation) {
     if (const auto operation = decode_request<Operation>(bytes()))
       want_for_operation(state, *operation, wanted);
-  } else if (command == number::rehearse || command == number::dry_run) {
-    const Rehearse request = decode_request<Rehearse>(bytes()).value_or(Rehearse());
+  } else if (command == number::speculate || command == number::speculate_on_copy) {
+    const Speculate request = decode_request<Speculate>(bytes()).value_or(Speculate());
     want_fetched(state, request.keys, request.fetch_bytes, wanted);
     want_for_steps(state, request.steps, wanted);
   }
@@ -203,12 +204,12 @@ void want_values(const StateData& state, const CommandView& request, WantedValue
   const CommandDefinition* command = command_by_number(request.command());
   if (command == nullptr) return;
   request.args(args);
-  if (command->number == number::staging && args.size() == 1 && state.shard != nullptr) {
-    const auto operation = staging_operation_of(request);
-    if (const auto* settle = operation ? std::get_if<Settle>(&*operation) : nullptr)
-      want_for_verdicts(state, *settle, wanted);
+  if (command->number == number::parallel_commit && args.size() == 1 && state.shard != nullptr) {
+    const auto operation = parallel_commit_operation_of(request);
+    if (const auto* settle = operation ? std::get_if<FinishPrepared>(&*operation) : nullptr)
+      want_for_decisions(state, *settle, wanted);
     if (const auto* delegate = operation ? std::get_if<Delegate>(&*operation) : nullptr)
-      want_for_verdicts(state, {{{delegate->id, true, delegate->others}}}, wanted);
+      want_for_decisions(state, {{{delegate->id, true, delegate->others}}}, wanted);
   }
   want_values(state, *command, request.db(), args, wanted);
 }

@@ -218,9 +218,9 @@ Reply answer_read_part(const StateData& state, std::string_view request, uint64_
     if (Reply error = execute_part(state, *part, chance, contents); !error.empty()) return error;
     contents.fetched = fetch_for_part(state, part->keys, part->fetch_bytes);
     contents.whole = fetch_for_part(state, part->whole_keys, part->whole_bytes);
-    const GuardVerdict verdict = judge_guards(state, part->guards);
-    contents.guards_hold = verdict == GuardVerdict::holds;
-    contents.guards_in_doubt = verdict == GuardVerdict::in_doubt;
+    const GuardOutcome verdict = judge_guards(state, part->guards);
+    contents.guards_hold = verdict == GuardOutcome::holds;
+    contents.guards_in_doubt = verdict == GuardOutcome::in_doubt;
   }
   PayloadBuilder out(192 + contents.replies.size());
   out.push(part_answer_sign);

@@ -14,7 +14,7 @@
 #include "coterie/server/state/needed_elements.h"
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/sharding/operations.h"
-#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -22,7 +22,7 @@ namespace coterie::state {
 
 namespace {
 
-constexpr int rewrite_nesting_max = 2;  // a transaction within a staged request
+constexpr int rewrite_nesting_max = 2;  // a transaction within a prepared request
 
 // Calls visit(const CommandView&) for one encoding after the other.
 template <class Visit>
@@ -74,7 +74,7 @@ struct RewriteBudget::Rewrites {
     if (command->kind == CommandClass::internal) {
       if (command->number == number::shard_operation) return add_locked(request);
       const bool holds_commands =
-          command->number == number::exec || command->number == number::staging;
+          command->number == number::exec || command->number == number::parallel_commit;
       if (holds_commands && request.argc() == 2 && depth < rewrite_nesting_max)
         visit_encoded_commands(request.arg(1),
                                [&](const CommandView& inner) { add_request(inner, depth + 1); });
@@ -224,7 +224,7 @@ uint64_t rewritten_bytes(const StateData& state, const Entry& entry) {
   if (entry.kind != EntryKind::commands) return expiring;
   RewriteBudget budget(UINT64_MAX);
   const auto count = [&](const CommandView& request) { budget.admits(state, request); };
-  (void)each_block(entry.body().view(), [&](const BlockView& block) {
+  (void)each_section(entry.body().view(), [&](const SectionView& block) {
     block.each([&](uint64_t, const CommandView& request) {
       if (request.command() == limit_rewrites_number) return budget.limit_by(state, request);
       const bool is_routed = request.command() == number::routed && request.argc() == 2;

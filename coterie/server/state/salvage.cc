@@ -9,7 +9,7 @@
 #include "coterie/server/state/execution/execution.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
-#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/format/leader_section.h"
 #include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/rewrite_budget.h"

@@ -23,12 +23,12 @@ void reply_to_standby_step(Execution& x, bool is_done) {
   is_done ? x.reply().simple("OK") : x.reply().error("ERR malformed argument");
 }
 
-// A rehearsal only checks it: the rest of its transaction runs under the catalog that the groups have.
+// A speculation only checks it: the rest of its transaction runs under the catalog that the groups have.
 void standby_catalog(Execution& x) {
   Executor& executor = *x.context().executor;
   std::optional<StateData> copy;
   StateData& state =
-      executor.rehearsal() != nullptr ? copy.emplace(executor.state()) : executor.state();
+      executor.speculation() != nullptr ? copy.emplace(executor.state()) : executor.state();
   reply_to_standby_step(x, install_standby_catalog(state, Payload::copy_of(x.arg(0))));
   executor.announce_new_users();
 }

@@ -7,7 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/changes/follower_marks.h"
+#include "coterie/server/state/changes/sync_marks.h"
 #include "coterie/server/state/changes/view_copies.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
@@ -22,12 +22,12 @@
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/read_part.h"
-#include "coterie/server/state/sharding/dry_run_copies.h"
 #include "coterie/server/state/sharding/expiry_sweep.h"
 #include "coterie/server/state/sharding/group_probe.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
-#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/sharding/speculation_copies.h"
 
 namespace coterie::state {
 
@@ -39,7 +39,7 @@ State::State(StateData data) : impl_(std::make_unique<StateData>(std::move(data)
 State::State(const State& other) : impl_(std::make_unique<StateData>(*other.impl_)) {}
 State& State::operator=(const State& other) {
   if (this != &other) impl_ = std::make_unique<StateData>(*other.impl_);
-  drop_dry_run_copies();
+  drop_speculation_copies();
   return *this;
 }
 State::State(State&&) noexcept = default;
@@ -52,10 +52,11 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
   ReplyBuilder reply(0);  // its first element tells the size
   const bool is_complete = completes_without_loss(impl_->stored_values, [&] {
     const Observation observation(impl_->observer, definition, db, args, reply);
-    if ((definition.number == number::rehearse || definition.number == number::dry_run) &&
+    if ((definition.number == number::speculate ||
+         definition.number == number::speculate_on_copy) &&
         args.size() == 1) {
-      const auto request = decode_request<Rehearse>(Payload::copy_of(args[0]));
-      reply.share(rehearse(request.value_or(Rehearse())));
+      const auto request = decode_request<Speculate>(Payload::copy_of(args[0]));
+      reply.share(speculate(request.value_or(Speculate())));
     } else if (definition.number == probe_group_number) {
       reply_group_probe(*impl_, !args.empty(), reply);
     } else if (definition.number == number::read_part && args.size() == 1) {
@@ -106,7 +107,7 @@ void prefetch_inner_keys(const Keyspace& keyspace, std::span<const CommandView> 
   size_t left = 512;  // more would push each other out of the cache
   for (const CommandView& request : requests) {
     const bool holds_commands = request.command() == number::routed ||
-                                request.command() == number::staging ||
+                                request.command() == number::parallel_commit ||
                                 request.command() == number::exec;
     if (!holds_commands || request.argc() != 2) continue;
     for (std::string_view rest = request.arg(1); !rest.empty() && left > 0; --left) {
@@ -128,16 +129,19 @@ void State::prefetch(std::span<const CommandView> commands) const {
   prefetch_inner_keys(impl_->keyspace, commands);
 }
 
-Reply State::rehearse(const Rehearse& request) const {
-  if (dry_runs_ == nullptr) dry_runs_ = std::make_unique<DryRunCopies>();
+Reply State::speculate(const Speculate& request) const {
+  if (speculation_copies_ == nullptr) speculation_copies_ = std::make_unique<SpeculationCopies>();
   Reply reply;
-  const bool is_complete = completes_without_loss(
-      impl_->stored_values, [&] { reply = GroupExecutor::rehearse(*impl_, request, *dry_runs_); });
+  const bool is_complete = completes_without_loss(impl_->stored_values, [&] {
+    reply = GroupExecutor::speculate(*impl_, request, *speculation_copies_);
+  });
   return is_complete ? reply : reply_error(unreadable_value_error);
 }
 
-size_t State::dry_run_copies() const { return dry_runs_ != nullptr ? dry_runs_->size() : 0; }
-void State::drop_dry_run_copies() { dry_runs_.reset(); }
+size_t State::speculation_copies() const {
+  return speculation_copies_ != nullptr ? speculation_copies_->size() : 0;
+}
+void State::drop_speculation_copies() { speculation_copies_.reset(); }
 
 const StateData& State::data() const { return *impl_; }
 
@@ -173,14 +177,14 @@ void State::drop_pinning_views() {
 }
 
 void State::drop_keys() {
-  drop_dry_run_copies();
+  drop_speculation_copies();
   if (impl_->view_copies != nullptr) {
     ViewCopies& copies = watch_for_views(*impl_);
     copies.note_new_state();
     copies.settle(0);
   }
-  if (impl_->observer != nullptr && impl_->observer->follower_marks != nullptr)
-    impl_->observer->follower_marks->clear();
+  if (impl_->observer != nullptr && impl_->observer->sync_marks != nullptr)
+    impl_->observer->sync_marks->clear();
   impl_->keyspace.release_records();
   impl_->keys_dropped = true;
 }

@@ -37,10 +37,10 @@ class Keyspace;
 class Observer;
 class StoredValues;
 class SubscriberCounts;
-class DryRunCopies;
+class SpeculationCopies;
 class Users;
 struct ClusterSettings;
-struct Rehearse;
+struct Speculate;
 struct StateData;
 
 // Of a session, for its node: after a snapshot or a restart.
@@ -85,10 +85,10 @@ class State {
   // itself is checked by refuse_read() (access.h).
   Reply read(const CommandDefinition& definition, uint8_t db,
              std::span<const std::string_view> args, uint64_t chance = 0, uint32_t user = 0) const;
-  // Serves number::dry_run. The copies that it keeps (sharding/dry_run_copies.h) belong to this object alone.
-  Reply rehearse(const Rehearse& request) const;
-  size_t dry_run_copies() const;
-  void drop_dry_run_copies();
+  // Serves number::speculate_on_copy. The copies that it keeps (sharding/speculation_copies.h) belong to this object alone.
+  Reply speculate(const Speculate& request) const;
+  size_t speculation_copies() const;
+  void drop_speculation_copies();
   // A hint that these commands are executed next: the cache misses of their keys then overlap.
   // REQUIRES: at most prefetch_commands_max
   static constexpr size_t prefetch_commands_max = 16;
@@ -159,7 +159,7 @@ class State {
   friend class Defragmenter;
 
   std::unique_ptr<StateData> impl_;
-  mutable std::unique_ptr<DryRunCopies> dry_runs_;  // nullptr: there are none
+  mutable std::unique_ptr<SpeculationCopies> speculation_copies_;  // nullptr: there are none
 };
 
 }  // namespace coterie::state

@@ -118,7 +118,7 @@ TEST_F(StoredState, ASlotMovesWithinTheLimitsAndItsValuesAreFetchedAhead) {
   const auto all = std::bitset<slots>().set();
   SlotSender sender(all);
   SlotReceiver receiver(all);
-  for (sender.begin_round(log_.state.data().keyspace); !sender.round_ended();) {
+  for (sender.begin_iteration(log_.state.data().keyspace); !sender.iteration_ended();) {
     WantedValues wanted;
     sender.want_values(20'000, wanted);
     wanted.fetch();
@@ -129,7 +129,7 @@ TEST_F(StoredState, ASlotMovesWithinTheLimitsAndItsValuesAreFetchedAhead) {
   }
   for (int i = 0; i < 200; ++i) run({"append", "{a}" + std::to_string(i), "more"});
   run({"xtrim", "{a}stream", "maxlen", "50"});
-  for (sender.begin_round(log_.state.data().keyspace); !sender.round_ended();)
+  for (sender.begin_iteration(log_.state.data().keyspace); !sender.iteration_ended();)
     ASSERT_TRUE(receiver.take(sender.next(20'000).view(), 0, values_.get()));
   EXPECT_EQ(receiver.digest(), sender.digest());
 }

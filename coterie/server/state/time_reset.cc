@@ -233,8 +233,8 @@ class TimeShift {
     std::vector<Waiter> last;
     state_.waiters.visit(0, [&](Waiter waiter) {
       const bool claims =
-          (waiter.deadline_ms != no_deadline || waiter.offer) && waits_to_claim(waiter);
-      if (waiter.offer) waiter.offer->until_ms = earlier(waiter.offer->until_ms);
+          (waiter.deadline_ms != no_deadline || waiter.reservation) && waits_to_claim(waiter);
+      if (waiter.reservation) waiter.reservation->until_ms = earlier(waiter.reservation->until_ms);
       waiter.deadline_ms = earlier(waiter.deadline_ms);
       if (claims)
         waiter.command = with_earlier_timeout(CommandView::trusted(waiter.command.view()));

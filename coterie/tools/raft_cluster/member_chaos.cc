@@ -44,7 +44,7 @@ void MemberChaos::ask() {
     if (random_.chance(0.7)) change.replica = cluster_.replica(change.node);
   }
   if (describes_) change.context = fmt::format("change {}", accepted_);
-  if (cluster_.change(asked, change).outcome == ChangeVerdict::Outcome::accepted) ++accepted_;
+  if (cluster_.change(asked, change).outcome == ChangeResult::Outcome::accepted) ++accepted_;
 }
 
 bool MemberChaos::can_spare(NodeId spared) const {

@@ -112,7 +112,7 @@ class RaftCluster {
   void compact(NodeId node, uint64_t keep_entries);  // a snapshot at what it has applied
   void release(NodeId node);  // what it has applied leaves memory; a snapshot follows when wanted
   void eager_commit(NodeId leader, NodeId node, Index up_to);
-  ChangeVerdict change(NodeId node, const MembershipChange& change);
+  ChangeResult change(NodeId node, const MembershipChange& change);
 
   // Looking ----------------------------------------------------------------------------------
   Instant now() const { return now_; }

@@ -19,13 +19,13 @@ bool hears_majority(const Raft& leader) {
 
 }  // namespace
 
-ChangeVerdict RaftCluster::change(NodeId id, const MembershipChange& change) {
+ChangeResult RaftCluster::change(NodeId id, const MembershipChange& change) {
   Node& node = at(id);
-  if (!node.machine || failure_) return {ChangeVerdict::Outcome::not_leader};
+  if (!node.machine || failure_) return {ChangeResult::Outcome::not_leader};
   membership_invariants_.asked(change.kind, change.node);
   const size_t voters = node.machine->membership().voters();
-  const ChangeVerdict dry = node.machine->check_change(change, time());
-  ChangeVerdict verdict;
+  const ChangeResult dry = node.machine->check_change(change, time());
+  ChangeResult verdict;
   turn(node, [&](Raft& machine) {
     verdict = machine.change_membership(change, time(), out_);
     if (machine.membership().voters() == voters) return;
@@ -33,7 +33,7 @@ ChangeVerdict RaftCluster::change(NodeId id, const MembershipChange& change) {
     if (options_.promises && !hears_majority(machine))
       expect(fail(Fault::corrupt, "a change leaves a majority that its leader does not hear"));
   });
-  const bool hands_over = dry.outcome == ChangeVerdict::Outcome::accepted && change.node == id &&
+  const bool hands_over = dry.outcome == ChangeResult::Outcome::accepted && change.node == id &&
                           change.kind == MembershipChange::Kind::remove;
   if (dry.outcome != verdict.outcome && !hands_over)
     expect(fail(Fault::corrupt, "a dry run says something else than the change: " + dry.reason));

@@ -163,7 +163,7 @@ MessageName summarize_bundle(const std::vector<std::vector<Payload>>& frames) {
 }
 
 MessageName summarize_enveloped(const node::Envelope& envelope, const std::vector<Payload>& rest) {
-  if (envelope.kind == node::EnvelopeKind::of_beat) return {"beat", "beat", true};
+  if (envelope.kind == node::EnvelopeKind::of_node_heartbeat) return {"beat", "beat", true};
   MessageName name = envelope.kind == node::EnvelopeKind::of_replica
                          ? summarize_frame(rest)
                          : MessageName{"group message", "message", false};

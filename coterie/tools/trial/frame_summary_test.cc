@@ -98,7 +98,7 @@ TEST(FrameSummary, WhatCannotBeReadIsCalledSo) {
 
 TEST(FrameSummary, ABundleNamesItsFramesWithTheirGroups) {
   node::Outbox outbox;
-  outbox.add({node::encode_envelope({node::EnvelopeKind::of_beat})}, 1);
+  outbox.add({node::encode_envelope({node::EnvelopeKind::of_node_heartbeat})}, 1);
   for (const GroupId group : {GroupId(2), GroupId(3)}) {
     const Payload head = node::encode_envelope({node::EnvelopeKind::of_replica, group});
     const Payload body = node::encode_frame(node::NodeMessage{node::ProgressWanted{}})[0];

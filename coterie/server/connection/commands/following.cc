@@ -6,8 +6,8 @@
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/loading.h"
-#include "coterie/server/connection/followers/followers.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/connection/sync_clients/sync_clients.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -15,7 +15,7 @@ namespace coterie::server {
 
 namespace {
 
-void describe_follower(const Follower& follower, Instant now, ReplyBuilder& reply) {
+void describe_follower(const SyncClient& follower, Instant now, ReplyBuilder& reply) {
   const std::optional<Instant> complete_at = follower.complete_at();
   reply.map(6);
   reply.bulk("address"), reply.bulk(follower.request().address);
@@ -38,7 +38,7 @@ Outcome await_followers(LocalCall& call) {
   if (timeout_ms <= 0 || timeout_ms > day_ms)
     return call.refuse("ERR WAIT takes a number of milliseconds from 1 to 86400000");
   if (call.client.pipeline().waiting()) return Outcome::held;
-  Followers& followers = call.services.followers();
+  SyncClients& followers = call.services.followers();
   if (followers.all().empty())
     return call.refuse(
         "TRYAGAIN no Redis follows this node: ask the node that its REPLICAOF names");
@@ -49,7 +49,7 @@ Outcome await_followers(LocalCall& call) {
 }  // namespace
 
 Outcome run_psync(LocalCall& call) {
-  Followers& followers = call.services.followers();
+  SyncClients& followers = call.services.followers();
   if (call.words.size() > 3 || !followers.greeting_of(call.client.info().id).is_of_replica()) {
     return call.refuse(
         "ERR PSYNC is only for a Redis from 7.0 on or a Valkey that was given REPLICAOF: to copy "
@@ -77,7 +77,7 @@ Outcome run_coterie_followers(LocalCall& call) {
 }
 
 bool take_option_of_follower(LocalCall& call, std::string_view option, std::string_view value) {
-  Followers& followers = call.services.followers();
+  SyncClients& followers = call.services.followers();
   const ClientInfo& client = call.client.info();
   if (!client.follows) return followers.greeting_of(client.id).take(option, value);
   if (uint64_t offset = 0; same_word(option, "ack") && state::parse_unsigned(value, offset))

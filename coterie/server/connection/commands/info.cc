@@ -269,7 +269,7 @@ std::string persistence_section(const Facts& facts) {
   out.add("aof_last_write_status", facts.status.disk_full ? "err" : "ok");
   out.add("damaged_files", saves.damaged_files);
   out.add("replaced_files", saves.replaced_files);
-  out.add("scrub_rounds", saves.scrub_rounds);
+  out.add("scrub_rounds", saves.scrub_passes);
   out.add("aof_current_size", facts.status.log_bytes);
   const node::BackupStatus& backups = facts.status.backups;
   if (backups.last) {

@@ -8,11 +8,11 @@
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
-#include "coterie/server/connection/followers/followers.h"
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/connection/pubsub/redirects.h"
 #include "coterie/server/connection/pubsub/tracking.h"
 #include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/sync_clients/sync_clients.h"
 #include "coterie/server/connection/topology/drain.h"
 
 namespace coterie::server {
@@ -46,8 +46,8 @@ Services::Services(Settings settings, const state::CommandTable& commands)
       std::make_unique<Tracking>(*this, clients_, requests_, activity_, failovers_, *redirects_);
   recorder_ = std::make_unique<Recorder>(*this, clients_, measurements_, requests_, *tenants_,
                                          *permissions_);
-  followers_ = std::make_unique<Followers>(*this, clients_);
-  recorder_->follower_marks = &followers_->marks();
+  sync_clients_ = std::make_unique<SyncClients>(*this, clients_);
+  recorder_->sync_marks = &sync_clients_->marks();
 }
 
 Services::~Services() = default;

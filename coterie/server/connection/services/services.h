@@ -30,7 +30,7 @@ class Permissions;   // permissions.h
 class Tenants;       // tenants.h
 class BoundedReads;  // bounded_reads.h
 class Drain;         // drain.h
-class Followers;     // followers.h
+class SyncClients;   // sync_clients.h
 
 class Services : public NodeContext {
  public:
@@ -55,7 +55,7 @@ class Services : public NodeContext {
   Tenants& tenants() const { return *tenants_; }
   BoundedReads& bounded_reads() const { return *bounded_reads_; }
   Drain& drain() const { return *drain_; }
-  Followers& followers() const { return *followers_; }
+  SyncClients& followers() const { return *sync_clients_; }
   Primaries& primaries() const { return *primaries_; }
   OtherNodes& other_nodes() { return other_nodes_; }
   Failovers& failovers() { return failovers_; }
@@ -71,7 +71,7 @@ class Services : public NodeContext {
   PrefixFinder& prefix_finder() { return prefix_finder_; }
   void reset_statistics();
 
-  // The reply to COTERIE STATUS WORK, for ClientInfo::account. Empty: the node takes no census.
+  // The reply to COTERIE STATUS WORK, for ClientInfo::account. Empty: the node does not scan.
   std::function<std::string(const state::Account*)> work_status;
 
  protected:
@@ -109,7 +109,7 @@ class Services : public NodeContext {
   Pipeline::Shared of_pipelines_;
   std::unique_ptr<BoundedReads> bounded_reads_;
   std::unique_ptr<Drain> drain_;
-  std::unique_ptr<Followers> followers_;
+  std::unique_ptr<SyncClients> sync_clients_;
   std::unique_ptr<Tenants> tenants_;
   std::unique_ptr<Permissions> permissions_;
   std::unique_ptr<Logins> logins_;

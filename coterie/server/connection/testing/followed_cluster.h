@@ -9,8 +9,8 @@
 
 #include <gmock/gmock.h>
 
-#include "coterie/server/connection/testing/model_follower.h"
-#include "coterie/server/state/changes/follower_marks.h"
+#include "coterie/server/connection/testing/model_sync_client.h"
+#include "coterie/server/state/changes/sync_marks.h"
 
 namespace coterie::server {
 
@@ -66,7 +66,7 @@ class FollowedCluster {
     for (; own.proposed < own.asked.size(); ++own.proposed) {
       if (!own.asked[own.proposed].text.starts_with("follower-mark")) continue;
       std::vector<std::string> words = own.asked[own.proposed].args;
-      words.insert(words.begin(), fmt::format("#{}", state::follower_mark_number));
+      words.insert(words.begin(), fmt::format("#{}", state::sync_mark_number));
       write(words);
       if (words[3] == "FREEZE") marked_[words[1]] = newest;
       own.in_log[newest.applied()] = own.proposed;
@@ -111,7 +111,7 @@ class FollowedCluster {
   Now now;
   state::State newest;
   std::array<std::optional<Node>, 3> nodes;
-  ModelFollower follower;
+  ModelSyncClient follower;
 };
 
 }  // namespace coterie::server

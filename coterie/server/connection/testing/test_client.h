@@ -287,12 +287,12 @@ class StateGateway : public StubNode {
     state.observer()->own_session = as_another_node ? SessionId(0) : session_;
     return *state.observer();
   }
-  state::ApplyEffects apply_block(const state::BlockHeader& about, std::string_view command) {
-    state::BlockHeader header = about;
+  state::ApplyEffects apply_block(const state::SectionHeader& about, std::string_view command) {
+    state::SectionHeader header = about;
     header.count = 1;
     if (header.first_number == 0) header.first_number = 1;
     PayloadBuilder body;
-    state::encode_block_header(body, header, command.size());
+    state::encode_section_header(body, header, command.size());
     body.append(command);
     return apply_entry(EntryKind::commands, body.view());
   }

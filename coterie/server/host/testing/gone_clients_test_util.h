@@ -118,7 +118,7 @@ inline std::string workers_leave_after_a_lost_request(uint64_t seed, bool accept
   return queue.verdict();
 }
 
-// The node learns of the offer only from a snapshot.
+// The node learns of the reservation only from a snapshot.
 inline std::string worker_catches_up_by_snapshot(uint64_t seed) {
   JobQueue queue(seed);
   queue.add_workers(1);

@@ -71,7 +71,8 @@ IncomingLinks::IncomingLinks(const NetOptions& options, NetworkLoop& loop, OnWel
   tls_port_.holds_listener = false;
   tls_port_.unfinished_max = static_cast<size_t>(std::max(options.peers.unidentified_max, 2));
   tls_port_.timeout = std::max(options.peers.identify_timeout, options.peers.attempt_timeout);
-  const auto refusal = encode_answer({.verdict = Verdict::tls_required, .from = options.self});
+  const auto refusal =
+      encode_answer({.answer_code = AnswerCode::tls_required, .from = options.self});
   acceptor_.emplace(loop.poller, loop.timers, listener_, tls_port_,
                     TlsAcceptor::Owner{.what = "a peer",
                                        .plaintext_reply = {refusal.data(), refusal.size()},
@@ -190,7 +191,7 @@ void IncomingLinks::on_preamble(const ConnectionPtr& connection) {
     return close(connection, "it speaks TLS, and this node has no --tls-peer-cert-file");
   if (!version) return close(connection, "not a Coterie node: is a client using the peers' port?");
   if (*version != peer_protocol_version) {
-    answer(connection, Verdict::other_version);
+    answer(connection, AnswerCode::other_version);
     return close(connection, fmt::format("it speaks version {} of the peer protocol, we speak {}",
                                          *version, peer_protocol_version));
   }
@@ -202,33 +203,33 @@ void IncomingLinks::on_preamble(const ConnectionPtr& connection) {
     const LocalOwner owner = owner_of_other_end(connection->socket.fd());
     if (!options_.secret->trusts(owner)) {
       if (owner == LocalOwner::nobody) return close(connection, "it has not waited for an answer");
-      answer(connection, Verdict::other_account);
+      answer(connection, AnswerCode::other_account);
       return close(connection, std::string(other_account_text));
     }
   }
-  const Verdict verdict = judge(*preamble, *connection);
-  answer(connection, verdict);
+  const AnswerCode answer_code = judge(*preamble, *connection);
+  answer(connection, answer_code);
   const NodeId from = preamble->from;
   const auto refuse = [&](const std::string& reason) {
     if (!preamble->takes_notice) return close(connection, reason);
     // A notice that was meant for another node is dropped.
-    exchange_notices(connection, verdict == Verdict::other_target ? NodeId() : from, reason);
+    exchange_notices(connection, answer_code == AnswerCode::other_target ? NodeId() : from, reason);
   };
-  switch (verdict) {
-    case Verdict::other_target:
+  switch (answer_code) {
+    case AnswerCode::other_target:
       return refuse(fmt::format("node {} wants to reach node {}; this is node {}", from,
                                 preamble->to, options_.self));
-    case Verdict::unknown_node:
+    case AnswerCode::unknown_node:
       return refuse(fmt::format("it says it is node {}, which {}", from,
                                 from == options_.self ? "we are" : "is not in our cluster"));
-    case Verdict::wrong_certificate:
+    case AnswerCode::wrong_certificate:
       return close(connection,
                    fmt::format("it says it is node {}, but {}", from,
                                check_member(*connection->session, from, options_).error().message));
-    case Verdict::wrong_secret:
+    case AnswerCode::wrong_secret:
       return close(connection,
                    fmt::format("it says it is node {}, but lacks the cluster's password", from));
-    case Verdict::taken:
+    case AnswerCode::taken:
       COTERIE_COVERAGE_MARK("two processes say they are one node");
       return refuse(fmt::format("it says it is node {}, as does {}, which stays", from,
                                 identified_.at(from)->remote));
@@ -244,7 +245,7 @@ bool IncomingLinks::awaits_response(const ConnectionPtr& connection, const Pream
   if (connection->session || !preamble.has_secret || !options_.secret) return false;
   const std::string_view received(connection->preamble.data(), connection->preamble_received);
   if (!connection->exchange.has_begun()) {
-    const auto head = encode_answer({.verdict = Verdict::challenge, .from = options_.self});
+    const auto head = encode_answer({.answer_code = AnswerCode::challenge, .from = options_.self});
     send_some(connection->socket.fd(), nullptr,
               std::string(head.data(), head.size()) + connection->exchange.challenge(received));
   }
@@ -272,29 +273,29 @@ void IncomingLinks::forget_unidentified(const ConnectionPtr& connection,
             fmt::format("peer connection from {} closed: {}", connection->remote, reason));
 }
 
-Verdict IncomingLinks::judge(const Preamble& preamble, const Connection& connection) const {
+AnswerCode IncomingLinks::judge(const Preamble& preamble, const Connection& connection) const {
   const tls::Session* session = connection.session.get();
   if (options_.secret && options_.secret->is_demanded &&
       connection.proof == PeerSecret::Proof::none)
-    return Verdict::wrong_secret;
-  if (preamble.to != options_.self) return Verdict::other_target;
+    return AnswerCode::wrong_secret;
+  if (preamble.to != options_.self) return AnswerCode::other_target;
   if (preamble.from == options_.self || !options_.nodes.contains(preamble.from))
-    return Verdict::unknown_node;
+    return AnswerCode::unknown_node;
   if (session != nullptr && !check_member(*session, preamble.from, options_))
-    return Verdict::wrong_certificate;
+    return AnswerCode::wrong_certificate;
   const auto barred = turned_away_.find(preamble.from);
   if (barred != turned_away_.end() && barred->second == preamble.process)
-    return Verdict::unknown_node;
+    return AnswerCode::unknown_node;
   const auto known = identified_.find(preamble.from);
   if (known == identified_.end() || known->second->process == preamble.process)
-    return Verdict::welcome;
+    return AnswerCode::welcome;
   const bool alive = loop_.now() - known->second->heard_at < options_.peers.alive_within;
-  return alive ? Verdict::taken : Verdict::welcome;
+  return alive ? AnswerCode::taken : AnswerCode::welcome;
 }
 
 // An empty socket takes so few bytes; one that does not is broken, and that shows itself.
-void IncomingLinks::answer(const ConnectionPtr& connection, Verdict verdict) {
-  const auto head = encode_answer({.verdict = verdict, .from = options_.self});
+void IncomingLinks::answer(const ConnectionPtr& connection, AnswerCode answer_code) {
+  const auto head = encode_answer({.answer_code = answer_code, .from = options_.self});
   std::string bytes(head.data(), head.size());
   if (connection->exchange.has_begun()) bytes += connection->exchange.confirmation(bytes);
   send_some(connection->socket.fd(), connection->session.get(), bytes);

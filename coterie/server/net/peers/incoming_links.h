@@ -54,10 +54,10 @@ class IncomingLinks {
   void receive_preamble(const ConnectionPtr& connection);
   void on_preamble(const ConnectionPtr& connection);
   bool awaits_response(const ConnectionPtr& connection, const Preamble& preamble);
-  Verdict judge(const Preamble& preamble, const Connection& connection) const;
+  AnswerCode judge(const Preamble& preamble, const Connection& connection) const;
   void exchange_notices(const ConnectionPtr& connection, NodeId from, const std::string& reason);
   void forget_unidentified(const ConnectionPtr& connection, const std::string& reason);
-  void answer(const ConnectionPtr& connection, Verdict verdict);
+  void answer(const ConnectionPtr& connection, AnswerCode answer_code);
   void welcome(const ConnectionPtr& connection, NodeId peer);
   void receive_frames(const ConnectionPtr& connection);
   size_t receive_once(const ConnectionPtr& connection);  // returns how many bytes came

@@ -258,26 +258,27 @@ void OutgoingLink::on_answer() {
   if (exchange_.has_begun()) {
     is_confirmed_ =
         exchange_.check_confirmation(*options_.secret, head, bytes.substr(answer_bytes));
-  } else if (answer->verdict == Verdict::challenge && options_.secret && !session_) {
+  } else if (answer->answer_code == AnswerCode::challenge && options_.secret && !session_) {
     return respond();
   }
   const bool is_trusted = !options_.secret || session_ || is_confirmed_ ||
                           options_.secret->trusts(owner_of_other_end(socket_.fd()));
-  if (answer->verdict != Verdict::welcome) {
+  if (answer->answer_code != AnswerCode::welcome) {
     const std::string reason =
-        fmt::format("refused by node {}: {}", answer->from, verdict_text(answer->verdict));
-    if (session_ && answer->verdict == Verdict::wrong_certificate) return tls_failed(reason);
+        fmt::format("refused by node {}: {}", answer->from, answer_code_text(answer->answer_code));
+    if (session_ && answer->answer_code == AnswerCode::wrong_certificate) return tls_failed(reason);
     // A node without the secret is not believed, but it must hear that this cluster expects it.
     const bool is_believed = is_trusted && !lacks_proof();
-    if (notices_follow(answer->verdict) && answer->from == peer_) {
+    if (notices_follow(answer->answer_code) && answer->from == peer_) {
       loop_.notices->exchange(socket_.release(), std::move(session_),
                               is_believed ? peer_ : NodeId());
-    } else if (answer->verdict == Verdict::other_target && is_believed) {
+    } else if (answer->answer_code == AnswerCode::other_target && is_believed) {
       loop_.notices->exchange(socket_.release(), std::move(session_), options_.self);
     }
     // Of a peer that insists on TLS, the interesting news is why TLS failed.
-    give_up(tls_failure_ && answer->verdict == Verdict::tls_required ? *tls_failure_ : reason);
-    taken_ = answer->verdict == Verdict::taken && is_believed;
+    give_up(tls_failure_ && answer->answer_code == AnswerCode::tls_required ? *tls_failure_
+                                                                            : reason);
+    taken_ = answer->answer_code == AnswerCode::taken && is_believed;
     return;
   }
   if (answer->from != peer_ || answer->version != peer_protocol_version) {

@@ -56,9 +56,9 @@ class PeerNetworkTest : public testing::Test {
     const std::vector<Payload> parts{Payload::copy_of(text)};
     return frame_header(parts).text() + std::string(text);
   }
-  static Verdict verdict_of(const std::string& bytes) {
+  static AnswerCode answer_code_of(const std::string& bytes) {
     const auto answer = decode_answer(std::string_view(bytes).substr(0, answer_bytes));
-    return answer ? answer->verdict : Verdict{99};
+    return answer ? answer->answer_code : AnswerCode{99};
   }
 
   ScratchDir scratch_;
@@ -197,22 +197,23 @@ TEST_F(PeerNetworkTest, APeerThatCallsIsCalledBackAtOnce) {
 
 TEST_F(PeerNetworkTest, StrangersAreRefusedAndToldWhy) {
   Node one(options(1));
-  const auto refused = [&](const std::string& said, Verdict verdict, const std::string& logged) {
+  const auto refused = [&](const std::string& said, AnswerCode answer_code,
+                           const std::string& logged) {
     PlainSocket stranger(one.port());
     stranger.send(said);
     run_until({one.world.get()}, [&] { return stranger.ended(); });
     EXPECT_EQ(stranger.received().size(), answer_bytes);
-    EXPECT_EQ(verdict_of(stranger.received()), verdict);
+    EXPECT_EQ(answer_code_of(stranger.received()), answer_code);
     EXPECT_THAT(log(1), HasSubstr(logged));
   };
-  refused(preamble(2, 3), Verdict::other_target, "node 2 wants to reach node 3; this is node 1");
-  refused(preamble(9, 1), Verdict::unknown_node,
+  refused(preamble(2, 3), AnswerCode::other_target, "node 2 wants to reach node 3; this is node 1");
+  refused(preamble(9, 1), AnswerCode::unknown_node,
           "it says it is node 9, which is not in our cluster");
-  refused(preamble(1, 1), Verdict::unknown_node, "it says it is node 1, which we are");
-  refused(preamble(2, 1, 77), Verdict::other_version,
+  refused(preamble(1, 1), AnswerCode::unknown_node, "it says it is node 1, which we are");
+  refused(preamble(2, 1, 77), AnswerCode::other_version,
           "it speaks version 77 of the peer protocol, we speak 2");
   // As the first version did: 24 bytes, and then it waits for an answer.
-  refused(preamble(2, 1, 1).substr(0, 24), Verdict::other_version, "it speaks version 1");
+  refused(preamble(2, 1, 1).substr(0, 24), AnswerCode::other_version, "it speaks version 1");
 
   PlainSocket browser(one.port());
   browser.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
@@ -253,7 +254,7 @@ TEST_F(PeerNetworkTest, APeerMayArriveInPieces) {
     }
     return one.process.frames.size() == 3;
   });
-  EXPECT_EQ(verdict_of(peer.received()), Verdict::welcome);
+  EXPECT_EQ(answer_code_of(peer.received()), AnswerCode::welcome);
   EXPECT_EQ(one.process.frames[0].second, "first");
   EXPECT_EQ(one.process.frames[1].second.size(), 300'000u);
   EXPECT_EQ(one.process.frames[2].second, "last");
@@ -305,27 +306,27 @@ TEST_F(PeerNetworkTest, OfTwoProcessesWithOneIdTheLivingOneStays) {
     return peer;
   };
   const auto older = connect(7, "old");
-  EXPECT_EQ(verdict_of(older->received()), Verdict::welcome);
+  EXPECT_EQ(answer_code_of(older->received()), AnswerCode::welcome);
   const auto stranger = connect(8, "new");
-  EXPECT_EQ(verdict_of(stranger->received()), Verdict::taken);
+  EXPECT_EQ(answer_code_of(stranger->received()), AnswerCode::taken);
   run_until({one.world.get()}, [&] { return stranger->ended(); });
   EXPECT_FALSE(older->ended());
   EXPECT_THAT(log(1), HasSubstr("it says it is node 2, as does 127.0.0.1:"));
 
   // The same process dials again when it has lost its connection, whether we know it or not.
   const auto again = connect(7, "again");
-  EXPECT_EQ(verdict_of(again->received()), Verdict::welcome);
+  EXPECT_EQ(answer_code_of(again->received()), AnswerCode::welcome);
   // Everything received counts; and a link that was silent for long enough is given up.
   const Instant silent_since = one.world->now().monotonic + milliseconds(400);
   run_until({one.world.get()}, [&] {
     again->send(frame("alive"));
     return one.world->now().monotonic > silent_since;
   });
-  EXPECT_EQ(verdict_of(connect(8, "new")->received()), Verdict::taken);
+  EXPECT_EQ(answer_code_of(connect(8, "new")->received()), AnswerCode::taken);
   const Instant later = one.world->now().monotonic + milliseconds(320);
   run_until({one.world.get()}, [&] { return one.world->now().monotonic > later; });
   const auto heir = connect(8, "heir");
-  EXPECT_EQ(verdict_of(heir->received()), Verdict::welcome);
+  EXPECT_EQ(answer_code_of(heir->received()), AnswerCode::welcome);
   run_until({one.world.get()}, [&] { return one.process.frames.back().second == "heir"; });
   EXPECT_TRUE(again->ended());
 }

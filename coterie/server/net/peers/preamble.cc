@@ -30,7 +30,7 @@ std::array<char, answer_bytes> encode_answer(const Answer& answer) {
   std::array<char, answer_bytes> out{};
   std::copy(magic.begin(), magic.end(), out.begin());
   store_le(out.data() + 4, answer.version);
-  store_le(out.data() + 6, static_cast<uint16_t>(answer.verdict));
+  store_le(out.data() + 6, static_cast<uint16_t>(answer.answer_code));
   store_le(out.data() + 8, answer.from.value);
   return out;
 }
@@ -56,33 +56,33 @@ Result<Answer> decode_answer(std::string_view bytes) {
   COTERIE_ASSERT(bytes.size() == answer_bytes);
   if (bytes.substr(0, 4) != magic) return fail(Fault::corrupt, "not a Coterie node");
   return Answer{.version = load_le<uint16_t>(bytes.data() + 4),
-                .verdict = static_cast<Verdict>(load_le<uint16_t>(bytes.data() + 6)),
+                .answer_code = static_cast<AnswerCode>(load_le<uint16_t>(bytes.data() + 6)),
                 .from = NodeId(load_le<uint64_t>(bytes.data() + 8))};
 }
 
-std::string_view verdict_text(Verdict verdict) {
-  switch (verdict) {
-    case Verdict::welcome:
+std::string_view answer_code_text(AnswerCode answer_code) {
+  switch (answer_code) {
+    case AnswerCode::welcome:
       return "welcome";
-    case Verdict::other_version:
+    case AnswerCode::other_version:
       return "it speaks another version of the peer protocol";
-    case Verdict::other_target:
+    case AnswerCode::other_target:
       return "another node answers at that address";
-    case Verdict::unknown_node:
+    case AnswerCode::unknown_node:
       return "this node is not named in its cluster";
-    case Verdict::taken:
+    case AnswerCode::taken:
       return "another process that says it is this node is connected to it";
-    case Verdict::tls_required:
+    case AnswerCode::tls_required:
       return "it accepts only TLS from its peers (see --tls-peer-cert-file and --tls-peer-mode)";
-    case Verdict::wrong_certificate:
+    case AnswerCode::wrong_certificate:
       return "this node's certificate names neither this node nor its host in that node's "
              "--cluster";
-    case Verdict::challenge:
+    case AnswerCode::challenge:
       return "its challenge is out of place";
-    case Verdict::wrong_secret:
+    case AnswerCode::wrong_secret:
       return "this node lacks the cluster's password: give it the --requirepass-file of the "
              "members";
-    case Verdict::other_account:
+    case AnswerCode::other_account:
       return other_account_text;
   }
   return "for a reason this version does not know";

@@ -6,7 +6,7 @@
 // challenge and its response (peer_secret.h) may come before the answer.
 //
 //   preamble, 32 bytes:  "COTP"  u16 version  u16 flags    u64 from  u64 to  u64 process
-//   answer, 16 bytes:    "COTP"  u16 version  u16 verdict  u64 who answers
+//   answer, 16 bytes:    "COTP"  u16 version  u16 answer code  u64 who answers
 #pragma once
 
 #include <array>
@@ -23,7 +23,7 @@ inline constexpr size_t opening_bytes = 8;  // magic and version
 inline constexpr size_t preamble_bytes = 32;
 inline constexpr size_t answer_bytes = 16;
 
-enum class Verdict : uint16_t {
+enum class AnswerCode : uint16_t {
   welcome,
   other_version,      // the two speak different versions of the protocol
   other_target,       // the dialler wants to reach another node than this one
@@ -31,7 +31,7 @@ enum class Verdict : uint16_t {
   taken,              // another process that says it is this node is connected, and alive
   tls_required,       // the dialler speaks plaintext, and this node accepts only TLS
   wrong_certificate,  // the dialler's certificate does not name the node that it claims to be
-  challenge,          // no verdict yet: the dialler is to prove the secret
+  challenge,          // no answer code yet: the dialler is to prove the secret
   wrong_secret,       // it has not
   other_account,      // it has proved nothing, and is not known to run under this node's account
 };
@@ -47,7 +47,7 @@ struct Preamble {
 
 struct Answer {
   uint16_t version = peer_protocol_version;
-  Verdict verdict = Verdict::welcome;
+  AnswerCode answer_code = AnswerCode::welcome;
   NodeId from;
 };
 
@@ -61,8 +61,8 @@ Result<Preamble> decode_preamble(std::string_view bytes);
 Result<Answer> decode_answer(std::string_view bytes);
 
 // Whether notices follow this refusal, if the dialler takes them.
-inline bool notices_follow(Verdict verdict) {
-  return verdict == Verdict::unknown_node || verdict == Verdict::taken;
+inline bool notices_follow(AnswerCode answer_code) {
+  return answer_code == AnswerCode::unknown_node || answer_code == AnswerCode::taken;
 }
 
 inline constexpr std::string_view other_account_text =
@@ -70,6 +70,6 @@ inline constexpr std::string_view other_account_text =
     "--requirepass-file or TLS, or trust all who reach their ports with --insecure-network";
 
 // Why a connection was refused, for the log of the one that dialled.
-std::string_view verdict_text(Verdict verdict);
+std::string_view answer_code_text(AnswerCode answer_code);
 
 }  // namespace coterie::world

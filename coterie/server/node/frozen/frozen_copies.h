@@ -18,7 +18,7 @@ class FrozenCopies {
     backup,
     digest,
     view,
-    dry_run,
+    speculation,
     script,
     search,
     follower,

@@ -12,7 +12,7 @@ namespace coterie::node {
 namespace {
 
 // The digests of the other nodes come with their next Hellos. A data group does not wait for
-// them, because it may come to rest meanwhile, and would then go on serving reads.
+// them, because it may quiesce meanwhile, and would then go on serving reads.
 constexpr Duration majority_patience = seconds(3);
 
 auto same_check_as(const StateDigest& wanted) {

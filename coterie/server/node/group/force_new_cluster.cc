@@ -14,7 +14,7 @@
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/snapshots/snapshots.h"
 #include "coterie/server/state/data/revision_skip.h"
-#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/format/leader_section.h"
 #include "coterie/server/state/sharding/after_loss.h"
 
 namespace coterie::node {
@@ -220,7 +220,7 @@ void ForceNewCluster::write_membership() {
   append(EntryKind::commands, skip.view());
   if (is_sharded_ && group_ == only_group) {
     PayloadBuilder note;
-    state::encode_leader_block(
+    state::encode_leader_section(
         note, state::control_recovered_number,
         static_cast<uint64_t>(state::time_of_revision_floor(revision_floor_)));
     append(EntryKind::commands, note.view());

@@ -283,7 +283,7 @@ void Group::run_replica(uint16_t level_limit) {
     log_.flush(now());
     return early_.give_up();
   }
-  if (replica_ && replica_->was_busy()) excuse_own_work();
+  if (replica_ && replica_->was_busy()) extend_for_own_work();
   if (enrollment_->is_empty() && !claims_.cluster() && now().monotonic >= found_from_)
     enrollment_->try_bootstrap(allowed_level(level_limit, parameters_.feature_level_max));
   if (!replica_) early_.tick(now());
@@ -322,8 +322,8 @@ void Group::compare_replicas() {
 }
 
 // What the peers have said meanwhile is still unread.
-void Group::excuse_own_work() {
-  const Duration time = awake() ? replica_->excuse_own_work() : Duration();
+void Group::extend_for_own_work() {
+  const Duration time = awake() ? replica_->extend_for_own_work() : Duration();
   if (time.ns == 0) return;
   const Instant now = io_.now().monotonic;
   for (auto& [node, peer] : peers_) peer.heard_at = std::min(peer.heard_at + time, now);
@@ -364,7 +364,7 @@ void Group::finish_turn() {
     return;
   }
   // Before the next turn's messages and clients see the clock.
-  if (replica_ && replica_->was_busy()) excuse_own_work();
+  if (replica_ && replica_->was_busy()) extend_for_own_work();
   if (shut_down_done_ && has_checked_files() && may_close(now().monotonic >= shut_down_by_)) {
     closing_ = true;
     if (replica_) replica_->snapshotter().retire();

@@ -60,7 +60,7 @@ class Group : public GroupPort {
   // REQUIRES of these five: summary().has_keys. A step returns true when its pass has ended.
   bool defragment_step(Allocator& allocator, size_t pieces);
   void defragment_keys(Allocator& allocator);
-  Reply dry_run(const state::Rehearse& request) const;  // as State::rehearse
+  Reply speculate(const state::Speculate& request) const;  // as State::speculate
   FrozenCopies::Handle add_frozen_copy(FrozenCopies::Use use, std::function<void()> drop);
   bool owns(const state::Keyspace& keys) const;
   // REQUIRES of these five: is_enrolled(). As in BackupLog and PeerProgress.
@@ -147,7 +147,7 @@ class Group : public GroupPort {
   bool removed() const { return removed_; }
   bool is_witness() const { return options_.replica.raft.witness; }
   bool has(Feature feature) const { return replica_ && replica_->state().has(feature); }
-  bool rests() const { return replica_ && replica_->raft().rests(); }
+  bool is_quiescent() const { return replica_ && replica_->raft().is_quiescent(); }
   NodeId witness() const { return replica_ ? replica_->raft().membership().witness() : NodeId(); }
   bool has_diverged() const { return !divergence_.refusal().empty(); }
   bool doubts_data() const { return has_diverged() || !divergence_.dispute().empty(); }
@@ -211,8 +211,8 @@ class Group : public GroupPort {
   void say_hello_soon() { hello_at_ = {0}; }
   // Returns digest_of_news() of its Hello, and says that soon if it is not `told`. REQUIRES: replica_
   uint64_t refresh_hello(uint64_t told);
-  // Before finish_turn(). A resting group says Hello only when it has news. REQUIRES: replica_
-  void set_resting(bool resting, Instant now);
+  // Before finish_turn(). A quiescent group says Hello only when it has news. REQUIRES: replica_
+  void set_quiescent(bool quiescent, Instant now);
   bool awake() const;
   bool same_cluster(NodeId from) const;
   bool is_stopping() const { return closing_ || shut_down_done_; }
@@ -243,7 +243,7 @@ class Group : public GroupPort {
   void ask_early_requests();
   Now time_of_requests();
   void compare_replicas();
-  void excuse_own_work();
+  void extend_for_own_work();
   bool has_successor() const;
   bool has_checked_files();
 

@@ -18,8 +18,8 @@ void Group::obey(const GroupOrder& order) {
       replica_->frozen_copies().pace().observe(memory->pressure, now().monotonic);
   } else if (std::holds_alternative<DropFrozenCopies>(order)) {
     replica_->frozen_copies().relieve(FrozenCopies::Shortage::within_entry);
-  } else if (const auto* excuse = std::get_if<ExcuseRequests>(&order)) {
-    replica_->extend_limits(excuse->time, now());
+  } else if (const auto* extend_deadlines = std::get_if<ExtendRequests>(&order)) {
+    replica_->extend_limits(extend_deadlines->time, now());
   } else if (const auto* leading = std::get_if<AvoidLeading>(&order)) {
     replica_->set_reluctant(leading->avoids);
   } else if (const auto* log = std::get_if<KeepLog>(&order)) {
@@ -91,8 +91,8 @@ bool Group::owns(const state::Keyspace& keys) const {
   return &replica_->state().data().keyspace == &keys;
 }
 
-Reply Group::dry_run(const state::Rehearse& request) const {
-  return replica_->state().rehearse(request);
+Reply Group::speculate(const state::Speculate& request) const {
+  return replica_->state().speculate(request);
 }
 
 FrozenCopies::Handle Group::add_frozen_copy(FrozenCopies::Use use, std::function<void()> drop) {

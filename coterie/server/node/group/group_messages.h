@@ -25,7 +25,7 @@ struct SetReplicasOfNode {
   uint64_t count;
 };
 // So much of the time up to now does not count against the limits of its requests.
-struct ExcuseRequests {
+struct ExtendRequests {
   Duration time;
 };
 struct AvoidLeading {
@@ -42,7 +42,7 @@ struct KeepLog {
   uint64_t reader = 0;
 };
 
-using GroupOrder = std::variant<SetPressure, DropFrozenCopies, SetReplicasOfNode, ExcuseRequests,
+using GroupOrder = std::variant<SetPressure, DropFrozenCopies, SetReplicasOfNode, ExtendRequests,
                                 AvoidLeading, LimitCopyRate, KeepLog>;
 
 // Cheap enough for every turn. All zero: the group has not enrolled this node yet.

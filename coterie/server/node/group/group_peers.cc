@@ -315,10 +315,10 @@ uint64_t Group::refresh_hello(uint64_t told) {
   return digest;
 }
 
-void Group::set_resting(bool resting, Instant now) {
-  replica_->set_resting(resting, now);
+void Group::set_quiescent(bool quiescent, Instant now) {
+  replica_->set_quiescent(quiescent, now);
   if (hello_at_ <= now) return;
-  hello_at_ = resting ? Instant::never() : std::min(hello_at_, now + options_.hello_interval);
+  hello_at_ = quiescent ? Instant::never() : std::min(hello_at_, now + options_.hello_interval);
 }
 
 void Group::say_hello_to_all() {

@@ -16,7 +16,7 @@ namespace coterie::node {
 namespace {
 
 using RaftChange = raft::MembershipChange;
-using RaftOutcome = raft::ChangeVerdict::Outcome;
+using RaftOutcome = raft::ChangeResult::Outcome;
 using MemberOutcome = MemberReply::Outcome;
 
 constexpr Duration member_ask_interval = milliseconds(25);
@@ -104,21 +104,21 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
   const bool late = now - open.asked_at >= options_.request_timeout || members_.removed();
   if (now >= open.ask_at) {
     open.ask_at = now + member_ask_interval;
-    if (leader && !open.verdict && !late) send_copy(ticket, open, leader, now);
+    if (leader && !open.conclusion && !late) send_copy(ticket, open, leader, now);
   }
-  if (may_be_outdated(open)) open.verdict.reset();
+  if (may_be_outdated(open)) open.conclusion.reset();
   const bool in_doubt = open.unanswered > 0;
   const bool awaits_replies =
       in_doubt && now - open.sent_at < member_reply_patience && !members_.removed();
-  if (open.verdict && open.verdict->outcome == MemberOutcome::refused) {
-    const std::string& why = open.verdict->reason;
+  if (open.conclusion && open.conclusion->outcome == MemberOutcome::refused) {
+    const std::string& why = open.conclusion->reason;
     return !awaits_replies &&
            answer(in_doubt || (open.changed && open.sent) ? change_in_doubt(why)
                                                           : Response(reply_error("ERR " + why)));
   }
-  if (open.verdict) {
+  if (open.conclusion) {
     // A LIST that follows at this node should show the change.
-    const bool known_here = members_.committed().version >= open.verdict->version;
+    const bool known_here = members_.committed().version >= open.conclusion->version;
     return (known_here || late) && answer(reply_changed(open.changed));
   }
   const bool leaderless = now - open.leader_seen_at >= options_.election_patience;
@@ -134,10 +134,11 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
 
 // A leader that has been replaced without knowing it may find nothing to do in its old roster.
 bool MemberChanges::may_be_outdated(const Open& open) {
-  if (!open.verdict || open.verdict->outcome != MemberOutcome::done || open.changed) return false;
+  if (!open.conclusion || open.conclusion->outcome != MemberOutcome::done || open.changed)
+    return false;
   members_.follow(replica_.raft());
   return replica_.freshness().applied_round < open.round ||
-         members_.committed().version > open.verdict->version;
+         members_.committed().version > open.conclusion->version;
 }
 
 void MemberChanges::send_copy(Ticket ticket, Open& open, NodeId leader, Instant now) {
@@ -156,8 +157,9 @@ void MemberChanges::on_reply(const MemberReply& reply) {
   if (found == open_.end() || found->second.asked_at.ns != reply.asked_ns) return;
   Open& open = found->second;
   open.unanswered = std::max(open.unanswered - 1, 0);
-  if (open.verdict && open.verdict->outcome == MemberOutcome::refused) open.verdict.reset();
-  if (!open.verdict) take_reply(open, reply);
+  if (open.conclusion && open.conclusion->outcome == MemberOutcome::refused)
+    open.conclusion.reset();
+  if (!open.conclusion) take_reply(open, reply);
 }
 
 void MemberChanges::take_reply(Open& open, const MemberReply& reply) {
@@ -166,14 +168,14 @@ void MemberChanges::take_reply(Open& open, const MemberReply& reply) {
   if (accepted && open.change.kind != MemberChange::Kind::promote) open.accepted_at = reply.version;
   if (open.accepted_at && reply.version > *open.accepted_at &&
       reply.reason == request_is_outdated) {
-    open.verdict = reply;
-    open.verdict->outcome = MemberOutcome::refused;
-    open.verdict->reason =
+    open.conclusion = reply;
+    open.conclusion->outcome = MemberOutcome::refused;
+    open.conclusion->reason =
         "another change of the members has overtaken it: see `coterie member list`";
   } else if (reply.outcome == MemberOutcome::wait || (accepted && !open.change.dry_run)) {
     open.reason = reply.reason;
   } else {
-    open.verdict = reply;
+    open.conclusion = reply;
   }
 }
 
@@ -202,8 +204,9 @@ MemberReply MemberChanges::decide(const MemberRequest& request) {
   };
   const raft::Raft& raft = replica_.raft();
   // Once Raft would take a change, the roster in the log is the committed one.
-  raft::ChangeVerdict verdict = raft.check_change({}, io_.now());
-  if (verdict.outcome != RaftOutcome::unchanged) return reply(MemberOutcome::wait, verdict.reason);
+  raft::ChangeResult conclusion = raft.check_change({}, io_.now());
+  if (conclusion.outcome != RaftOutcome::unchanged)
+    return reply(MemberOutcome::wait, conclusion.reason);
   if (!replica_.state().has(Feature::baseline))
     return reply(MemberOutcome::wait, "the leader has not applied its log yet");
   const Result<Plan> planned = plan(request.change);
@@ -231,21 +234,21 @@ MemberReply MemberChanges::decide(const MemberRequest& request) {
               is_witness ? "start or replace its other nodes" : "its replica must move"));
     }
   }
-  verdict = raft.check_change(**planned, io_.now());
+  conclusion = raft.check_change(**planned, io_.now());
   if (!request.change.dry_run) {
     if (request.change.kind == MemberChange::Kind::remove &&
-        verdict.outcome == RaftOutcome::accepted &&
+        conclusion.outcome == RaftOutcome::accepted &&
         !options_.is_ready_to_leave(request.change.node)) {
       return reply(MemberOutcome::wait,
                    fmt::format("node {} has not confirmed yet that its EVENTUAL writes are applied",
                                request.change.node));
     }
-    verdict = replica_.change_membership(**planned);
+    conclusion = replica_.change_membership(**planned);
   }
-  if (verdict.outcome == RaftOutcome::accepted)
+  if (conclusion.outcome == RaftOutcome::accepted)
     return reply(MemberOutcome::accepted, "the change is not committed yet");
-  const bool refused = verdict.outcome == RaftOutcome::refused;
-  return reply(refused ? MemberOutcome::refused : MemberOutcome::wait, verdict.reason);
+  const bool refused = conclusion.outcome == RaftOutcome::refused;
+  return reply(refused ? MemberOutcome::refused : MemberOutcome::wait, conclusion.reason);
 }
 
 // Raft's members get a seat if they have none, which is how the first roster is made.

@@ -65,9 +65,9 @@ class MemberChanges {
     Instant sent_at = {};
     int unanswered = 0;  // copies that a leader may still accept
     bool sent = false;
-    bool changed = false;                     // a leader has accepted it
-    std::string reason = {};                  // why the leader last made it wait
-    std::optional<MemberReply> verdict = {};  // the last word
+    bool changed = false;                        // a leader has accepted it
+    std::string reason = {};                     // why the leader last made it wait
+    std::optional<MemberReply> conclusion = {};  // the last word
   };
   // A change for Raft with the roster that goes with it. None: the cluster is as asked.
   using Plan = std::optional<raft::MembershipChange>;

@@ -10,7 +10,7 @@
 #include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
-#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 
 namespace coterie::node {
 
@@ -19,7 +19,7 @@ namespace {
 // A request for a data group holds the commands of a client, and the operator needs their names.
 void count_skipped(const state::CommandView& request, std::map<std::string, uint64_t>& counts) {
   const uint16_t number = request.command();
-  const bool wraps = number == state::number::routed || number == state::number::staging;
+  const bool wraps = number == state::number::routed || number == state::number::parallel_commit;
   std::string_view rest = wraps && request.argc() == 2 ? request.arg(1) : std::string_view();
   if (!state::CommandView::check(rest)) ++counts[command_name(number)];
   while (const auto inner = state::CommandView::check(rest)) {
@@ -36,7 +36,7 @@ bool is_about_users(const state::CommandView& request) {
 // The substitutes of an earlier attempt do not count.
 bool holds_more_than_user_changes(const Entry& entry) {
   bool found = false;
-  (void)state::each_block(entry.body().view(), [&](const state::BlockView& block) {
+  (void)state::each_section(entry.body().view(), [&](const state::SectionView& block) {
     block.each([&](uint64_t, const state::CommandView& request) {
       found |= block.header().session && !is_about_users(request) &&
                request.command() != state::number::revisions;
@@ -53,9 +53,10 @@ void encode_substitute(const state::CommandView& request, PayloadBuilder& comman
     finish->part.steps.clear();
     ending = state::encode(*operation);
   }
-  std::optional<state::StagingOperation> staging = state::staging_operation_of(request);
-  if (auto* settle = staging ? std::get_if<state::Settle>(&*staging) : nullptr) {
-    for (state::Verdict& verdict : settle->verdicts) verdict.commits = false;
+  std::optional<state::ParallelCommitOperation> staging =
+      state::parallel_commit_operation_of(request);
+  if (auto* settle = staging ? std::get_if<state::FinishPrepared>(&*staging) : nullptr) {
+    for (state::CommitDecision& decision : settle->decisions) decision.commits = false;
     ending = state::encode(*staging);
   }
   if (ending.empty() || COTERIE_MUTANT("shard-skipped-steps-return")) {
@@ -90,7 +91,7 @@ Result<SkippedEntry> skip_entry(std::span<const Entry> log, Index index) {
   PayloadBuilder body;
   const bool keeps_users =
       found->kind == EntryKind::commands && holds_more_than_user_changes(*found);
-  const auto copy_without_requests = [&](const state::BlockView& block) {
+  const auto copy_without_requests = [&](const state::SectionView& block) {
     if (!block.header().session) return body.append(block.bytes());
     PayloadBuilder commands;
     block.each([&](uint64_t, const state::CommandView& request) {
@@ -98,11 +99,11 @@ Result<SkippedEntry> skip_entry(std::span<const Entry> log, Index index) {
       count_skipped(request, skipped.requests);
       encode_substitute(request, commands);
     });
-    state::encode_block_header(body, block.header(), commands.size());
+    state::encode_section_header(body, block.header(), commands.size());
     body.append(commands.view());
   };
   if (found->kind == EntryKind::commands)
-    COTERIE_CHECK(state::each_block(found->body().view(), copy_without_requests));
+    COTERIE_CHECK(state::each_section(found->body().view(), copy_without_requests));
   if (skipped.requests.empty()) {
     return fail(Fault::invalid,
                 fmt::format("entry {} holds no request of a client: check the number", index));

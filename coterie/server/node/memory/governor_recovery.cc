@@ -1,5 +1,5 @@
 // See governor.h. What the governor does within an entry, while its writer waits. If that takes long, it
-// is excused like any long command (replica/long_work.h).
+// extends deadlines like any long command (replica/long_work.h).
 #include <algorithm>
 #include <utility>
 

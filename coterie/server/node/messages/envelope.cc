@@ -12,16 +12,16 @@ constexpr size_t envelope_bytes = 25;
 Payload encode_envelope(const Envelope& envelope) {
   PayloadBuilder out(envelope_bytes);
   out.push(static_cast<char>(envelope.kind));
-  if (envelope.kind == EnvelopeKind::of_beat) return out.take();
+  if (envelope.kind == EnvelopeKind::of_node_heartbeat) return out.take();
   wire::encode(out, envelope.group);
   wire::encode(out, envelope.identity);
   return out.take();
 }
 
 std::optional<Envelope> open_envelope(Payload& frame) {
-  if (frame.view().starts_with(static_cast<char>(EnvelopeKind::of_beat))) {
+  if (frame.view().starts_with(static_cast<char>(EnvelopeKind::of_node_heartbeat))) {
     frame = frame.slice(1, frame.size() - 1);
-    return Envelope{EnvelopeKind::of_beat};
+    return Envelope{EnvelopeKind::of_node_heartbeat};
   }
   if (frame.size() < envelope_bytes || !has_envelope(frame)) return std::nullopt;
   Envelope envelope{.kind = static_cast<EnvelopeKind>(frame.data()[0]),

@@ -9,9 +9,9 @@
 
 namespace coterie::node {
 
-// The frames of the control group begin with 1 or 2 (wire.h), and compressed ones with 3. A beat concerns all
+// The frames of the control group begin with 1 or 2 (wire.h), and compressed ones with 3. A node heartbeat concerns all
 // groups, so its envelope is only that byte.
-enum class EnvelopeKind : char { of_replica = 4, of_message = 5, of_beat = 8 };
+enum class EnvelopeKind : char { of_replica = 4, of_message = 5, of_node_heartbeat = 8 };
 
 struct Envelope {
   EnvelopeKind kind = EnvelopeKind::of_message;
@@ -22,7 +22,7 @@ struct Envelope {
 inline bool has_envelope(const Payload& frame) {
   const auto kind = static_cast<EnvelopeKind>(frame.empty() ? '\0' : frame.data()[0]);
   return kind == EnvelopeKind::of_replica || kind == EnvelopeKind::of_message ||
-         kind == EnvelopeKind::of_beat;
+         kind == EnvelopeKind::of_node_heartbeat;
 }
 Payload encode_envelope(const Envelope& envelope);
 // Takes the envelope off the frame. None: it is malformed.

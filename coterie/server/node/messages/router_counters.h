@@ -12,11 +12,11 @@ struct RouterCounters {
   uint64_t escalations = 0;   // transactions that had to lock all groups
   uint64_t redirected = 0;    // commands that were sent again because a slot had moved
   uint64_t fetched_bytes = 0;
-  uint64_t rehearsals = 0;   // how often the requests of a transaction were executed from the top
-  uint64_t tried_steps = 0;  // by their owners, on a copy
-  uint64_t resolved = 0;     // transactions of other coordinators that this node has ended
-  uint64_t reads = 0;        // across groups; a pipeline counts once
-  uint64_t read_rounds = 0;
+  uint64_t speculations = 0;  // how often the requests of a transaction were executed from the top
+  uint64_t tried_steps = 0;   // by their owners, on a copy
+  uint64_t resolved = 0;      // transactions of other coordinators that this node has ended
+  uint64_t reads = 0;         // across groups; a pipeline counts once
+  uint64_t read_fanouts = 0;
   uint64_t locking_reads = 0;  // those that had to take shared locks
 };
 

@@ -142,7 +142,7 @@ std::string shard_health_info(const ShardHealth& health) {
       counts.routed, counts.redirected, counts.transactions, counts.restarts, counts.escalations,
       counts.resolved, counts.fetched_bytes);
   text += fmt::format("shard_reads:{}\r\nshard_read_rounds:{}\r\nshard_locking_reads:{}\r\n",
-                      counts.reads, counts.read_rounds, counts.locking_reads);
+                      counts.reads, counts.read_fanouts, counts.locking_reads);
   for (const GroupHealth& group : health.groups) {
     const GroupStatus& status = group.status;
     text += fmt::format(

@@ -84,7 +84,7 @@ struct SaveStatus {
   std::optional<Duration> last_took;
   std::optional<Duration> running_for;  // none: none is being made, or asked for
   // Of all files that a start needs.
-  uint64_t damaged_files = 0, replaced_files = 0, scrub_rounds = 0;
+  uint64_t damaged_files = 0, replaced_files = 0, scrub_passes = 0;
 };
 
 // Of this node's data directory.

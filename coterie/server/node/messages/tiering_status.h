@@ -12,7 +12,7 @@ struct TieringStatus {
   uint64_t stored_values = 0, stored_bytes = 0, file_bytes = 0, unstored_bytes = 0, cache_bytes = 0;
   uint64_t damaged_values = 0;
   uint64_t reads = 0, blocking_reads = 0, written_bytes = 0;
-  uint64_t fetched_values = 0, repaired_values = 0, scrub_rounds = 0, tried_entries = 0;
+  uint64_t fetched_values = 0, repaired_values = 0, scrub_passes = 0, tried_entries = 0;
 
   bool is_in_use() const { return on || in_force || stored_values > 0; }
 };
@@ -43,7 +43,7 @@ inline constexpr TieringFigure tiering_figures[] = {
      "Values fetched from peers, for snapshots and repairs.", true},
     {"repaired_values", &TieringStatus::repaired_values, "Damaged values that were repaired.",
      true},
-    {"scrub_rounds", &TieringStatus::scrub_rounds, "Checks of all value files of a group.", true},
+    {"scrub_rounds", &TieringStatus::scrub_passes, "Checks of all value files of a group.", true},
     {"tried_entries", &TieringStatus::tried_entries,
      "Entries that a node without peers has first executed on a copy.", true},
 };

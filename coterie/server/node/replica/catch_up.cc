@@ -161,7 +161,7 @@ void CatchUp::proposed(uint64_t bytes) {
   if (slows_writers_) credit_bytes_ -= static_cast<int64_t>(bytes);
 }
 
-void CatchUp::excuse(Duration time) {
+void CatchUp::extend_deadlines(Duration time) {
   for (auto& [node, follower] : followers_) follower.progress_at = follower.progress_at + time;
 }
 

@@ -52,7 +52,7 @@ class CatchUp {
   // False: observe() may be left out, since this node has no followers and waits for none.
   bool has_work() const { return first_kept_ != Index(UINT64_MAX) || !raft_.progress().empty(); }
   // This node has been busy for so long, and could not help anybody forward.
-  void excuse(Duration time);
+  void extend_deadlines(Duration time);
 
   // The first entry that a follower which makes progress needs; above all entries when there is none.
   Index first_needed() const { return first_kept_; }

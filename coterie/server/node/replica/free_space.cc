@@ -13,7 +13,7 @@
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/sharding/operations.h"
-#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 
 namespace coterie::node {
 
@@ -116,7 +116,7 @@ DiskUse disk_use_of(const state::CommandView& command) {
   const uint16_t number = command.command();
   if ((number == state::number::exec || number == state::number::routed) && command.argc() == 2)
     return use_of_commands(command.arg(1));
-  if (number == state::number::staging)
+  if (number == state::number::parallel_commit)
     return command.argc() == 2 ? use_of_commands(command.arg(1)) : DiskUse::way_out;
   if (number == state::number::shard_operation && command.argc() == 1)
     return use_of_operation(command.arg(0));

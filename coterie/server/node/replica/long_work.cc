@@ -36,7 +36,7 @@ LongWork::LongWork(GroupIo& io, const raft::Raft& raft, const raft::Options& opt
 void LongWork::prepare_signs() {
   const Term term = raft_.term();
   const bool leads = raft_.role() == raft::Role::leader;
-  if (excused_without_leader_.ns != 0 && raft_.leader()) excused_without_leader_ = {};
+  if (extended_without_leader_.ns != 0 && raft_.leader()) extended_without_leader_ = {};
   if (signs_are_stale_ || said_.term != term || said_.leads != leads) renew_signs(term, leads);
   if (leads && !peers_.empty()) io_.set_busy_mark(raft_.commit().value);
 }
@@ -57,19 +57,19 @@ Duration LongWork::take_own_work() {
   const Duration total = io_.long_work();
   const Duration worked = total - std::exchange(own_work_, total);
   if (worked.ns == 0) return {};
-  excused_until_ = io_.now().monotonic;
+  extended_until_ = io_.now().monotonic;
   return worked;
 }
 
 Duration LongWork::on_busy(NodeId node, Instant now) {
   busy_at_[node] = now;
   // A sign speaks for the time since the one before; the first one, for the work before it.
-  const Duration gap = now - std::exchange(excused_until_, now);
+  const Duration gap = now - std::exchange(extended_until_, now);
   const Duration time = gap <= election_timeout_ ? gap : heartbeat_interval_;
   if (raft_.leader()) return time;
   // The election may be waiting for that peer, or there may be no majority at all.
-  excused_without_leader_ = excused_without_leader_ + time;
-  return excused_without_leader_ <= limit_ ? time : Duration();
+  extended_without_leader_ = extended_without_leader_ + time;
+  return extended_without_leader_ <= limit_ ? time : Duration();
 }
 
 bool LongWork::tell_peers(Instant now) {

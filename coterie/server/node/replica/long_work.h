@@ -1,7 +1,7 @@
 // What a node does about long work, its own and that of its peers: an entry that takes seconds to
 // apply, a long read, a snapshot that is installed. While a turn computes, the world sends the peers
 // a Busy message in the node's name (server/world/busy_watch.h). Time in which this node or a peer was busy
-// is excused: it counts neither against the leader nor against the requests of clients
+// extends deadlines: it counts neither against the leader nor against the requests of clients
 // (docs/decisions/0035-busy-signs.md).
 #pragma once
 
@@ -41,7 +41,7 @@ class LongWork {
   Duration take_own_work();
   bool has_own_work() const { return io_.long_work() != own_work_; }
   // That peer has said that it is busy; this node itself, when it holds writes back. Returns the
-  // time to excuse now. No moment is excused twice, however many nodes were busy in it.
+  // time by which to extend deadlines now. No moment is counted twice, however many nodes were busy in it.
   Duration on_busy(NodeId node, Instant now);
   // For a leader that holds writes back: tells the peers, once in a heartbeat interval. Returns
   // whether it has.
@@ -61,8 +61,8 @@ class LongWork {
   Busy said_;               // by the signs that the world has, apart from the commit index
   bool signs_are_stale_ = true;
   Duration own_work_;  // as of the last take_own_work()
-  Instant excused_until_{INT64_MIN / 2};
-  Duration excused_without_leader_;
+  Instant extended_until_{INT64_MIN / 2};
+  Duration extended_without_leader_;
   Instant tell_at_{INT64_MIN};
   std::map<NodeId, Instant> busy_at_;
 };

@@ -5,7 +5,7 @@
 
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"
-#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/format/leader_section.h"
 
 namespace coterie::node {
 
@@ -53,12 +53,12 @@ bool CeilingProposer::is_tiering_wrong(const raft::Raft& raft, const state::Stat
 
 void CeilingProposer::propose_tiering(bool on, Index index, PayloadBuilder& body) {
   proposed_at_ = index;
-  state::encode_leader_block(body, state::number::tiering, on ? 1 : 0);
+  state::encode_leader_section(body, state::number::tiering, on ? 1 : 0);
 }
 
 void CeilingProposer::propose(uint64_t ceiling, Index index, PayloadBuilder& body) {
   proposed_at_ = index;
-  state::encode_leader_block(body, state::number::memory_ceiling, ceiling);
+  state::encode_leader_section(body, state::number::memory_ceiling, ceiling);
 }
 
 }  // namespace coterie::node

@@ -10,7 +10,7 @@ namespace coterie::node {
 
 void ProposalQueue::reset() {
   expected_.clear();
-  blocks_.clear();
+  sections_.clear();
   filled_ = 0;
   bytes_ = 0;
   requests_ = 0;
@@ -20,9 +20,9 @@ void ProposalQueue::reset() {
 
 void ProposalQueue::forget(SessionId session) {
   expected_.erase(session);
-  blocks_.erase(blocks_.begin(), blocks_.begin() + static_cast<std::ptrdiff_t>(filled_));
+  sections_.erase(sections_.begin(), sections_.begin() + static_cast<std::ptrdiff_t>(filled_));
   filled_ = 0;
-  std::erase_if(blocks_, [&](const Block& block) {
+  std::erase_if(sections_, [&](const Section& block) {
     if (block.session != session) return false;
     bytes_ -= block.bytes.size();
     requests_ -= block.requests;
@@ -46,10 +46,10 @@ Result<void> ProposalQueue::take(NodeId from, bool own, const Forward& forward,
                                  const state::State& state, std::vector<ForwardRefused>& refusals) {
   size_t offset = 0;
   while (offset < forward.blocks.size()) {
-    COTERIE_TRY(block, state::BlockView::check(forward.blocks.view().substr(offset)));
+    COTERIE_TRY(block, state::SectionView::check(forward.blocks.view().substr(offset)));
     const Payload bytes = forward.blocks.slice(offset, block.size_bytes());
     offset += block.size_bytes();
-    const state::BlockHeader header = block.header();
+    const state::SectionHeader header = block.header();
     if (header.session) {
       auto found = expected_.find(header.session);
       if (found == expected_.end()) {
@@ -74,7 +74,7 @@ Result<void> ProposalQueue::take(NodeId from, bool own, const Forward& forward,
       if (header.count > 0) expected.number = after;
       expected.waits = true;
     }
-    blocks_.push_back(
+    sections_.push_back(
         {from, header.session, header.count > 0 ? header.first_number : 0, header.count, bytes});
     requests_ += header.count;
     bytes_ += bytes.size();
@@ -85,8 +85,8 @@ Result<void> ProposalQueue::take(NodeId from, bool own, const Forward& forward,
 bool ProposalQueue::fill(PayloadBuilder& body, size_t bytes_max, Index index,
                          std::set<NodeId>& from) {
   const size_t start = body.size();
-  while (filled_ < blocks_.size()) {
-    const Block& block = blocks_[filled_];
+  while (filled_ < sections_.size()) {
+    const Section& block = sections_[filled_];
     if (body.size() > start && body.size() - start + block.bytes.size() > bytes_max) break;
     body.append(block.bytes.view());
     if (block.first_number > 0)
@@ -101,19 +101,19 @@ bool ProposalQueue::fill(PayloadBuilder& body, size_t bytes_max, Index index,
     ++filled_;
   }
   // While writers are slowed the queue is never empty, so what has left it goes earlier.
-  if (filled_ * 2 >= blocks_.size()) {
-    blocks_.erase(blocks_.begin(), blocks_.begin() + static_cast<std::ptrdiff_t>(filled_));
+  if (filled_ * 2 >= sections_.size()) {
+    sections_.erase(sections_.begin(), sections_.begin() + static_cast<std::ptrdiff_t>(filled_));
     filled_ = 0;
     for (auto& [session, expected] : expected_) expected.waits = false;
-    for (const Block& block : blocks_) {
+    for (const Section& block : sections_) {
       if (block.session) expected_[block.session].waits = true;
     }
   }
   return body.size() > start;
 }
 
-// Apply has stopped within the block, and not for a gap or a full window, which only the sender can mend.
-bool ProposalQueue::was_postponed(const Block& block, const state::State& state) {
+// Apply has stopped within the section, and not for a gap or a full window, which only the sender can mend.
+bool ProposalQueue::was_postponed(const Section& block, const state::State& state) {
   const auto view = state.session(block.session);
   if (!view || view->replies_full ||
       view->last_applied - view->acknowledged > state::Limits::session_window)
@@ -122,10 +122,10 @@ bool ProposalQueue::was_postponed(const Block& block, const state::State& state)
   return next >= block.first_number && next < block.first_number + block.requests;
 }
 
-// With their later blocks, which are behind a gap now.
+// With their later sections, which are behind a gap now.
 void ProposalQueue::put_back(const std::set<SessionId>& sessions) {
-  std::vector<Block> again;
-  for (Block& block : std::exchange(unapplied_, {})) {
+  std::vector<Section> again;
+  for (Section& block : std::exchange(unapplied_, {})) {
     if (!sessions.contains(block.session)) {
       unapplied_.push_back(std::move(block));
       continue;
@@ -137,8 +137,8 @@ void ProposalQueue::put_back(const std::set<SessionId>& sessions) {
     expected_[block.session].waits = true;
     again.push_back(std::move(block));
   }
-  blocks_.insert(blocks_.begin() + static_cast<std::ptrdiff_t>(filled_), again.begin(),
-                 again.end());
+  sections_.insert(sections_.begin() + static_cast<std::ptrdiff_t>(filled_), again.begin(),
+                   again.end());
 }
 
 void ProposalQueue::applied(const state::State& state) {

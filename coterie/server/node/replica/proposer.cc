@@ -14,7 +14,7 @@
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/revision_skip.h"
-#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/format/leader_section.h"
 #include "coterie/server/state/format/log_time.h"
 #include "coterie/server/state/rewrite_budget.h"
 #include "coterie/server/state/time_reset.h"
@@ -24,7 +24,7 @@ namespace coterie::node {
 namespace {
 constexpr Duration housekeeping_interval = seconds(1);
 constexpr uint64_t small_replies_bytes_max = 16u << 10;  // of a session
-constexpr int64_t awake_stamp_age_ms = 5'000, resting_stamp_age_ms = 60'000;
+constexpr int64_t awake_stamp_age_ms = 5'000, quiescent_stamp_age_ms = 60'000;
 constexpr Duration overdue_interval = milliseconds(1);
 
 int64_t newest_stamp(const raft::Raft& raft, const state::State& state) {
@@ -106,15 +106,15 @@ Instant Proposer::next_deadline() const {
   if (!evictor_.holds_writes(core_.state) && room_by_guard() > 0)
     next = std::min(next, set_aside_.next_deadline());
   if (core_.majority_space.is_last()) return next;
-  const bool rests = core_.raft.rests();
-  if (!rests || core_.state.settings().time_resets.ahead_ms > 0)
+  const bool is_quiescent = core_.raft.is_quiescent();
+  if (!is_quiescent || core_.state.settings().time_resets.ahead_ms > 0)
     next = std::min(next, housekeeping_at_);
   const int64_t due_ms = next_due_ms();
   if (due_ms != INT64_MAX && due_ms > newest_stamp_ms_) {
     const Now now = core_.io.now();
     // Log time follows the monotonic clock within 1 %; an early look costs a turn and no more.
     const int64_t away_ms =
-        std::clamp<int64_t>(due_ms - log_time_.reading_ms(now), 1, rests ? 2'000 : 1'000);
+        std::clamp<int64_t>(due_ms - log_time_.reading_ms(now), 1, is_quiescent ? 2'000 : 1'000);
     next = std::min(next, now.monotonic + milliseconds(away_ms));
   }
   if (overdue() || may_build_ahead())
@@ -167,7 +167,7 @@ void Proposer::propose_batches(Now now) {
   propose_time_note(now);
   if (ceiling_.may_be_due(core_.raft)) propose_memory_ceiling();
   propose_eviction();
-  propose_verdict(now);
+  propose_ending(now);
   if (now.monotonic < batch_closes_at()) return;
   const uint64_t requests = proposals_.requests();
   while (!proposals_.empty() && room_bytes() > 0) {
@@ -175,7 +175,7 @@ void Proposer::propose_batches(Now now) {
     PayloadBuilder body(entry_header_bytes + std::min(proposals_.bytes(), bytes_max) + 64);
     reserve_entry_header(body);
     if (const auto limit = core_.tiering->rewrites().limit_for_entry(core_.state))
-      state::encode_leader_block(body, state::limit_rewrites_number, *limit);
+      state::encode_leader_section(body, state::limit_rewrites_number, *limit);
     std::set<NodeId> from;
     proposals_.fill(body, bytes_max, core_.raft.last_index().next(), from);
     catch_up_.proposed(body.size());
@@ -225,7 +225,7 @@ void Proposer::propose_eviction() {
   propose(EntryKind::commands, body);
 }
 
-void Proposer::propose_verdict(Now now) {
+void Proposer::propose_ending(Now now) {
   if (set_aside_.empty() || evictor_.holds_writes(core_.state) || room_by_guard() == 0) return;
   PayloadBuilder body;
   reserve_entry_header(body);
@@ -257,15 +257,16 @@ bool Proposer::may_build_ahead() const {
 }
 
 // Idle sessions write nothing to a data group. But replicas are compared, old records dropped and files
-// encrypted anew only as entries come. Resting groups differ in their pace, so that they do not wake together.
+// encrypted anew only as entries come. Quiescent groups differ in their pace, so that they do not wake together.
 bool Proposer::is_stamp_too_old(Now now) const {
   if (core_.options.remote_sessions == nullptr || !proposals_.empty() ||
       core_.state.applied() != core_.raft.last_index())
     return false;
   if (ends_with_large_entry(core_)) return true;
-  const auto spread_ms = static_cast<int64_t>(core_.options.raft.seed >> 1) % resting_stamp_age_ms;
+  const auto spread_ms =
+      static_cast<int64_t>(core_.options.raft.seed >> 1) % quiescent_stamp_age_ms;
   return log_time_.reading_ms(now) - newest_stamp_ms_ >=
-         (core_.raft.rests() ? resting_stamp_age_ms + spread_ms : awake_stamp_age_ms);
+         (core_.raft.is_quiescent() ? quiescent_stamp_age_ms + spread_ms : awake_stamp_age_ms);
 }
 
 // A deadline that has fallen due on an idle cluster gets a stamp; sessions that have been silent
@@ -295,7 +296,7 @@ void Proposer::propose_housekeeping(Now now) {
   const int64_t known_ms = waiting == nullptr ? now_ms : std::min(now_ms, waiting->stamp_ms);
   if (known_ms - log_time_.even_since_ms() < state::Limits::session_silence_ms_max) return;
   for (SessionId silent : core_.state.silent_sessions(known_ms)) {
-    if (silence_is_excused(silent, now.monotonic)) continue;
+    if (silence_is_tolerated(silent, now.monotonic)) continue;
     COTERIE_COVERAGE_MARK("replica: a silent session closed");
     propose_close(silent);
   }
@@ -323,12 +324,12 @@ void Proposer::close_costly_sessions(Instant now) {
 void Proposer::propose_close(SessionId session) {
   PayloadBuilder body;
   reserve_entry_header(body);
-  state::encode_leader_block(body, state::number::close_session, session.value);
+  state::encode_leader_section(body, state::number::close_session, session.value);
   propose(EntryKind::commands, body);
 }
 
 // A node sends nothing while it is busy, and what it sends waits while writes are held back.
-bool Proposer::silence_is_excused(SessionId session, Instant now) const {
+bool Proposer::silence_is_tolerated(SessionId session, Instant now) const {
   const RemoteSessions* remote = core_.options.remote_sessions;
   if (remote != nullptr && remote->is_in_use(session, now)) return true;
   const auto view = core_.state.session(session);
@@ -380,7 +381,8 @@ void Proposer::propose_time_note(Now now) {
   ahead_proposed_ms_ = ahead_ms;
   PayloadBuilder body;
   reserve_entry_header(body);
-  state::encode_leader_block(body, state::note_time_ahead_number, static_cast<uint64_t>(ahead_ms));
+  state::encode_leader_section(body, state::note_time_ahead_number,
+                               static_cast<uint64_t>(ahead_ms));
   propose(EntryKind::commands, body);
 }
 
@@ -413,7 +415,7 @@ void Proposer::propose_time_reset(Now now) {
   }
   PayloadBuilder body;
   reserve_entry_header(body);
-  state::encode_leader_block(body, state::reset_time_number, resets.asked);
+  state::encode_leader_section(body, state::reset_time_number, resets.asked);
   propose(EntryKind::commands, body);
 }
 

@@ -62,7 +62,7 @@ class Proposer {
   void raise_feature_level();
   void propose_memory_ceiling();
   void propose_eviction();
-  void propose_verdict(Now now);
+  void propose_ending(Now now);
   int64_t next_due_ms() const;
   bool overdue() const;
   bool may_build_ahead() const;
@@ -70,7 +70,7 @@ class Proposer {
   void propose_housekeeping(Now now);
   void close_costly_sessions(Instant now);
   void propose_close(SessionId session);
-  bool silence_is_excused(SessionId session, Instant now) const;
+  bool silence_is_tolerated(SessionId session, Instant now) const;
   void propose_revision_skip();
   void propose_time_note(Now now);
   bool is_reset_on_its_way() const;

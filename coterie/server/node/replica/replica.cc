@@ -205,7 +205,7 @@ void Replica::forget(NodeId peer) {
   proposer_.log_time().forget(peer);
 }
 
-raft::ChangeVerdict Replica::change_membership(const raft::MembershipChange& change) {
+raft::ChangeResult Replica::change_membership(const raft::MembershipChange& change) {
   return core_.raft.change_membership(change, core_.io.now(), core_.effects);
 }
 
@@ -224,7 +224,7 @@ void Replica::on_link(NodeId peer, world::LinkChange change) {
 
 void Replica::on_durable(uint64_t number) {
   core_.step(raft::Durable{number});
-  if (term_write_) excuse_slow_election(number);
+  if (term_write_) extend_for_slow_election(number);
 }
 
 void Replica::transfer_leadership(NodeId to) { core_.step(raft::TransferLeadership{to}); }
@@ -385,12 +385,12 @@ void Replica::apply(const Entry& entry) {
   }
   proposer_.applied(entry);
   proposer_.set_aside().applied(entry, applied_);
-  if (applied_.verdict_for) proposer_.queue().forget(applied_.verdict_for);
+  if (applied_.ending_for) proposer_.queue().forget(applied_.ending_for);
   if (core_.options.remote_sessions != nullptr)
     return core_.options.remote_sessions->applied(core_.state, applied_);
   const Now now = core_.io.now();
   for (const state::SessionReply& reply : applied_.replies) session_.replied(reply, now);
-  if (applied_.verdict_for) session_.send_again();  // what stood behind that request
+  if (applied_.ending_for) session_.send_again();  // what stood behind that request
   for (SessionId closed : applied_.closed) session_.closed(closed);
   for (const state::SessionOpened& opened : applied_.opened) session_.opened(opened);
   if (const auto own = core_.state.session(session_.id()); own && own->replies_full)

@@ -78,11 +78,11 @@ class Replica {
   // `admitted`: its replica may take its node's place in the group.
   void on_hello(const Hello& hello, bool admitted = true);
   void forget(NodeId peer);  // it has left the cluster
-  raft::ChangeVerdict change_membership(const raft::MembershipChange& change);
+  raft::ChangeResult change_membership(const raft::MembershipChange& change);
   void on_busy(const Hello& from, const Busy& busy);
   // Takes the time that this node has been busy since the last call out of all time limits, and
   // returns it.
-  Duration excuse_own_work();
+  Duration extend_for_own_work();
   void extend_limits(Duration time, Now now);  // of its requests, as Session::extend_limits()
   bool was_busy() const { return long_work_.has_own_work(); }  // since that call
   void on_link(NodeId peer, world::LinkChange change);
@@ -93,10 +93,10 @@ class Replica {
   Instant next_deadline() const;
 
   std::vector<std::pair<Ticket, Response>> take_answers();
-  // The first three as in raft::Raft. A resting replica also sends no read probes. It needs a turn
+  // The first three as in raft::Raft. A quiescent replica also sends no read probes. It needs a turn
   // about once a second, which next_deadline() leaves out.
   bool is_settled();
-  void set_resting(bool resting, Instant now) { core_.raft.set_resting(resting, now); }
+  void set_quiescent(bool quiescent, Instant now) { core_.raft.set_quiescent(quiescent, now); }
   void hear_of(NodeId node, ReplicaId replica, Instant at) {
     core_.raft.hear_of(node, replica, at);
   }
@@ -214,8 +214,8 @@ class Replica {
   void note_kept_replies();
   void pass_on_wait(Now now);
 
-  void excuse_requests(Duration time, Now now);
-  void excuse_slow_election(uint64_t durable_number);
+  void extend_requests(Duration time, Now now);
+  void extend_for_slow_election(uint64_t durable_number);
 
   void give_writes_to_leader();
   void gather_writes();
@@ -229,7 +229,7 @@ class Replica {
     return last_leader_ && core_.options.remote_sessions == nullptr && !core_.raft.is_witness();
   }
   void watch_followers(Now now);
-  bool excuse_held_writes(Now now);
+  bool extend_for_held_writes(Now now);
 
   ReplicaCore core_;
   Callbacks callbacks_;

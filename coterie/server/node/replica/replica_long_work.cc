@@ -12,10 +12,10 @@ namespace {
 constexpr Duration slowed_note_interval = seconds(60);
 }  // namespace
 
-void Replica::excuse_requests(Duration time, Now now) {
+void Replica::extend_requests(Duration time, Now now) {
   if (time.ns <= 0) return;
-  session_.excuse(time, now);
-  reads_.excuse(time, now);
+  session_.extend_deadlines(time, now);
+  reads_.extend_deadlines(time, now);
 }
 
 void Replica::extend_limits(Duration time, Now now) {
@@ -27,7 +27,7 @@ void Replica::on_busy(const Hello& from, const Busy& busy) {
   COTERIE_COVERAGE_MARK("replica: a peer is busy");
   core_.step(raft::PeerBusy{from.node, from.replica, busy.term, busy.leads, busy.commit});
   const Now now = core_.io.now();
-  excuse_requests(long_work_.on_busy(from.node, now.monotonic), now);
+  extend_requests(long_work_.on_busy(from.node, now.monotonic), now);
 }
 
 // Nothing is sent a second time, but the time limits of requests keep running.
@@ -41,21 +41,21 @@ void Replica::on_slow_link(const raft::SlowLink& link) {
   reads_.link_is_slow(now);
 }
 
-Duration Replica::excuse_own_work() {
+Duration Replica::extend_for_own_work() {
   const Duration time = long_work_.take_own_work();
   if (time.ns == 0) return time;
   COTERIE_COVERAGE_MARK("replica: it has been busy");
   core_.step(raft::WasBusy{time});
-  catch_up_.excuse(time);
-  excuse_requests(time, core_.io.now());
+  catch_up_.extend_deadlines(time);
+  extend_requests(time, core_.io.now());
   return time;
 }
 
 // Writes that are held back wait as they would for a busy leader: no time limit runs.
 // False: it is too early to say so again.
-bool Replica::excuse_held_writes(Now now) {
+bool Replica::extend_for_held_writes(Now now) {
   if (!long_work_.tell_peers(now.monotonic)) return false;
-  excuse_requests(long_work_.on_busy(core_.options.raft.node, now.monotonic), now);
+  extend_requests(long_work_.on_busy(core_.options.raft.node, now.monotonic), now);
   if (core_.options.remote_sessions != nullptr && proposer_.leads())
     core_.options.remote_sessions->holds_writes();
   return true;
@@ -70,7 +70,8 @@ void Replica::watch_followers(Now now) {
       now.monotonic);
   const bool hurries = catch_up_.slows_writers();
   core_.raft.set_copy_rate(hurries ? 0 : copy_rate_);
-  if (!catch_up_.slows_writers() || proposer_.queue().empty() || !excuse_held_writes(now)) return;
+  if (!catch_up_.slows_writers() || proposer_.queue().empty() || !extend_for_held_writes(now))
+    return;
   if (now.monotonic < slowed_note_at_) return;
   slowed_note_at_ = now.monotonic + slowed_note_interval;
   core_.io.log(world::LogLevel::warning,
@@ -92,14 +93,14 @@ void Replica::await_recovery(std::string_view refusal) {
 
 // An election takes this node's write of the term and another node's. On slow disks these two would
 // use up most of a request's time, although there is a majority.
-void Replica::excuse_slow_election(uint64_t durable_number) {
+void Replica::extend_for_slow_election(uint64_t durable_number) {
   const auto [number, began] = *term_write_;
   if (durable_number < number) return;
   term_write_.reset();
   const Now now = core_.io.now();
   const Duration took = now.monotonic - began;
   if (took > core_.options.raft.election_timeout_min)
-    excuse_requests(std::min(took, core_.options.raft.sync_time_max * 2) * 2, now);
+    extend_requests(std::min(took, core_.options.raft.sync_time_max * 2) * 2, now);
 }
 
 }  // namespace coterie::node

@@ -2,7 +2,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/tiering/tiering.h"
-#include "coterie/server/state/changes/follower_marks.h"
+#include "coterie/server/state/changes/sync_marks.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
@@ -17,15 +17,14 @@ std::vector<FrozenCopies::Handle> Replica::register_copies() {
   };
   const auto drop_marks = [this] {
     const state::Observer* observer = core_.state.observer();
-    if (observer != nullptr && observer->follower_marks != nullptr)
-      observer->follower_marks->clear();
+    if (observer != nullptr && observer->sync_marks != nullptr) observer->sync_marks->clear();
   };
   const auto drop_searches = [this] {
     if (state::Activity* activity = core_.state.data().activity) activity->search_copies.reset();
   };
   FrozenCopies& all = core_.frozen;
   return {all.add(view, [this] { core_.state.drop_pinning_views(); }),
-          all.add(dry_run, [this] { core_.state.drop_dry_run_copies(); }),
+          all.add(speculation, [this] { core_.state.drop_speculation_copies(); }),
           all.add(script, stop_scripts),
           all.add(search, drop_searches),
           all.add(follower, drop_marks),
@@ -58,7 +57,7 @@ void Replica::pass_on_wait(Now now) {
       !to_apply_.empty() && (waits_for_memory() || core_.tiering->rewrites().expects_room());
   if (!core_.entries_wait) return;
   COTERIE_COVERAGE_MARK("replica: entries wait for a frozen copy");
-  excuse_held_writes(now);
+  extend_for_held_writes(now);
 }
 
 }  // namespace coterie::node

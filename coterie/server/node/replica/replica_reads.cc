@@ -22,7 +22,7 @@ void Replica::ask_for_reads(Now now) {
       core_.step(raft::ReadIndex{*round});
     }
   }
-  if (now.monotonic >= probe_at_ && !core_.raft.rests()) {
+  if (now.monotonic >= probe_at_ && !core_.raft.is_quiescent()) {
     probe_at_ = now.monotonic + probe_interval;
     logs_reads_ = false;
     if (auto round = reads_.begin_probe(now)) core_.step(raft::ReadIndex{*round});
@@ -30,16 +30,16 @@ void Replica::ask_for_reads(Now now) {
   keep_leases(now);
 }
 
-// A resting replica sends none, but its reads may wait for something that asks for no turn.
+// A quiescent replica sends none, but its reads may wait for something that asks for no turn.
 Instant Replica::next_probe() const {
-  if (!core_.raft.rests()) return probe_at_;
+  if (!core_.raft.is_quiescent()) return probe_at_;
   return reads_.idle() ? Instant::never()
                        : core_.io.now().monotonic + core_.options.raft.heartbeat_interval;
 }
 
 void Replica::confirm_complete(Now at) {
   reads_.confirm_complete(at);
-  if (core_.raft.rests()) probe_at_ = std::max(probe_at_, at.monotonic + probe_interval);
+  if (core_.raft.is_quiescent()) probe_at_ = std::max(probe_at_, at.monotonic + probe_interval);
 }
 
 void Replica::grant_read(uint64_t round, Index index, Now now) {

@@ -8,7 +8,7 @@
 #include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/needed_values.h"
-#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 
 namespace coterie::node {
 
@@ -43,7 +43,7 @@ bool Replica::needs_lost_value(const state::CommandDefinition& definition, uint8
   // The end of a transaction must reach the log, where the guard stops only a part of it.
   if (core_.tiering->store().values()->has_no_peers && core_.state.has(Feature::lone_lost_values) &&
       (definition.number == state::number::shard_operation ||
-       definition.number == state::number::staging))
+       definition.number == state::number::parallel_commit))
     return false;
   state::WantedValues wanted;
   state::want_values(core_.state.data(), definition, db, args, wanted);
@@ -73,7 +73,7 @@ void Replica::exchange_values(Now now) {
   for (const auto& [to, message] : exchange.take_messages())
     core_.io.send(to, encode_frame(message));
   if (!core_.tiering->store().values()->is_beyond_repair) return;
-  if (!was_beyond_repair) core_.io.want_turn();  // requests have waited for that verdict
+  if (!was_beyond_repair) core_.io.want_turn();  // requests have waited for that result
   if (!was_beyond_repair) lost_keys_ = {};
   name_lost_keys(now.monotonic);
   const Index next = core_.state.applied().next();

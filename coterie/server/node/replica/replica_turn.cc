@@ -60,8 +60,8 @@ void Replica::propose_entries(Now now) {
   gather_writes();
   if (catch_up_.has_work()) watch_followers(now);
   proposer_.propose_entries(now);
-  if (proposer_.waits_for_eviction()) excuse_held_writes(now);
-  if (proposer_.leads() && !proposer_.set_aside().empty()) excuse_held_writes(now);
+  if (proposer_.waits_for_eviction()) extend_for_held_writes(now);
+  if (proposer_.leads() && !proposer_.set_aside().empty()) extend_for_held_writes(now);
 }
 
 // Returns false if applying should wait for a later turn.

@@ -38,18 +38,18 @@ void Saves::answer_up_to(Index snapshot, Now now) {
     check_ = scrubber_.demand();
   }
   while (!checked_.empty()) {
-    const auto verdict = scrubber_.verdict(checked_.begin()->second);
-    if (!verdict) break;
+    const auto check_result = scrubber_.check_result(checked_.begin()->second);
+    if (!check_result) break;
     answers_.emplace_back(checked_.extract(checked_.begin()).key(),
-                          *verdict ? reply_ok()
-                                   : reply_error("ERR " + verdict->error().message +
-                                                 ": take a backup before you stop this node"));
+                          *check_result ? reply_ok()
+                                        : reply_error("ERR " + check_result->error().message +
+                                                      ": take a backup before you stop this node"));
   }
-  const auto verdict = check_ ? scrubber_.verdict(*check_) : std::nullopt;
-  if (!verdict) return;
+  const auto check_result = check_ ? scrubber_.check_result(*check_) : std::nullopt;
+  if (!check_result) return;
   check_.reset();
-  status_.failed = !*verdict;
-  if (*verdict) status_.last = now.wall;
+  status_.failed = !*check_result;
+  if (*check_result) status_.last = now.wall;
 }
 
 SaveStatus Saves::status(Revision revision, bool making, Now now) const {

@@ -47,7 +47,7 @@ class Saves {
  private:
   Scrubber& scrubber_;
   std::map<Ticket, Index> requests_;
-  std::map<Ticket, uint64_t> checked_;  // these have their snapshot, and await that verdict
+  std::map<Ticket, uint64_t> checked_;  // these have their snapshot, and await that result
   std::optional<uint64_t> check_;       // likewise for `wanted_`
   std::optional<Index> wanted_;         // the highest that was asked for
   std::vector<std::pair<Ticket, Response>> answers_;

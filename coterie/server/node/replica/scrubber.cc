@@ -11,10 +11,10 @@ namespace coterie::node {
 
 namespace {
 constexpr uint64_t background_ns_a_byte = 125;  // 8 MB a second, for all replicas of a node
-constexpr int64_t pause_per_round_time = 100;
-constexpr Duration round_pause_max = seconds(6 * 60 * 60);
+constexpr int64_t pause_per_pass_time = 100;
+constexpr Duration pass_pause_max = seconds(6 * 60 * 60);
 constexpr Duration file_repair_interval = milliseconds(100), file_repair_patience = seconds(8);
-constexpr unsigned bad_rounds_max = 3;  // the disk damages the new files too
+constexpr unsigned bad_passes_max = 3;  // the disk damages the new files too
 }  // namespace
 
 uint64_t Scrubber::demand() {
@@ -24,7 +24,7 @@ uint64_t Scrubber::demand() {
   return ++demanded_;
 }
 
-std::optional<Result<void>> Scrubber::verdict(uint64_t number) const {
+std::optional<Result<void>> Scrubber::check_result(uint64_t number) const {
   if (number <= passed_) return Result<void>();
   if (number > decided_) return std::nullopt;
   return Result<void>(fail(Fault::corrupt, failure_));
@@ -35,19 +35,19 @@ void Scrubber::turn(bool is_saving, Instant now) {
   if (has_damage()) repair(now);
   if (is_saving) give_up_at_ = now + file_repair_patience;
   if (is_reading_ || (!is_demanded() && now < read_at_)) return;
-  if (is_demanded() && !in_round_ && has_damage()) {
+  if (is_demanded() && !in_pass_ && has_damage()) {
     if (now >= give_up_at_) give_up();
     return;
   }
-  // A round in the background gives way, since it may have passed a file long ago.
-  if (!in_round_ || (is_demanded() && served_ <= decided_)) begin_round(now);
+  // A pass in the background gives way, since it may have passed a file long ago.
+  if (!in_pass_ || (is_demanded() && served_ <= decided_)) begin_pass(now);
   const auto is_settled = [this](const store::FileCheck& check) {
     return !check.is_needed() ||
            std::ranges::count(damaged_, check.file, &store::FileCheck::file) > 0;
   };
-  while (!round_.empty() && is_settled(round_.front())) round_.pop_front();
-  if (round_.empty()) {
-    end_round(now);
+  while (!pass_.empty() && is_settled(pass_.front())) pass_.pop_front();
+  if (pass_.empty()) {
+    end_pass(now);
   } else {
     read_next(now);
   }
@@ -58,30 +58,30 @@ Instant Scrubber::next_deadline() const {
   return has_damage() ? std::min(next, repair_at_) : next;
 }
 
-void Scrubber::begin_round(Instant now) {
-  round_.clear();
-  core_.log.list_checks(round_, core_.raft.snapshot().index, !is_demanded());
-  for (const Source& source : sources_) source(round_);
-  in_round_ = true;
+void Scrubber::begin_pass(Instant now) {
+  pass_.clear();
+  core_.log.list_checks(pass_, core_.raft.snapshot().index, !is_demanded());
+  for (const Source& source : sources_) source(pass_);
+  in_pass_ = true;
   has_found_damage_ = has_damage();
   served_ = demanded_;
   began_at_ = now;
 }
 
-void Scrubber::end_round(Instant now) {
-  in_round_ = false;
-  ++rounds_;
+void Scrubber::end_pass(Instant now) {
+  in_pass_ = false;
+  ++passes_;
   if (served_ <= decided_) {
     read_at_ = now + std::max(core_.options.scrub_pause,
-                              std::min((now - began_at_) * pause_per_round_time, round_pause_max));
+                              std::min((now - began_at_) * pause_per_pass_time, pass_pause_max));
     return;
   }
   core_.io.want_turn();
   give_up_at_ = now + file_repair_patience;
   if (!has_found_damage_) {
     passed_ = decided_ = served_;
-    bad_rounds_ = 0;
-  } else if (++bad_rounds_ == bad_rounds_max) {
+    bad_passes_ = 0;
+  } else if (++bad_passes_ == bad_passes_max) {
     give_up();
   }
 }
@@ -92,12 +92,12 @@ void Scrubber::give_up() {
   failure_ = has_damage() ? fmt::format("the file {} is damaged, and could not be replaced",
                                         name_of(damaged_.front()))
                           : "the disk damages its files again and again";
-  bad_rounds_ = 0;
+  bad_passes_ = 0;
   core_.io.want_turn();
 }
 
 void Scrubber::read_next(Instant now) {
-  const store::FileCheck& check = round_.front();
+  const store::FileCheck& check = pass_.front();
   if (!is_demanded()) {
     read_at_ = now + nanoseconds(static_cast<int64_t>(check.next.bytes * background_ns_a_byte *
                                                       core_.replicas_of_node));
@@ -113,8 +113,8 @@ void Scrubber::read_next(Instant now) {
 
 void Scrubber::take(const Result<Payload>& piece) {
   is_reading_ = false;
-  store::FileCheck& check = round_.front();
-  if (!check.is_needed()) return round_.pop_front();
+  store::FileCheck& check = pass_.front();
+  if (!check.is_needed()) return pass_.pop_front();
   if (!piece && piece.error().fault == Fault::timed_out) {
     read_at_ = core_.io.now().monotonic + core_.options.scrub_pause;
     failure_ = "the files cannot be checked now (" + piece.error().message + ")";
@@ -136,7 +136,7 @@ void Scrubber::take(const Result<Payload>& piece) {
     repair_at_ = {0};
     damaged_.push_back(std::move(check));
   }
-  round_.pop_front();
+  pass_.pop_front();
 }
 
 void Scrubber::repair(Instant now) {
@@ -155,7 +155,7 @@ std::string Scrubber::name_of(const store::FileCheck& check) const {
 void Scrubber::add_to(SaveStatus& status) const {
   status.damaged_files = damaged_.size();
   status.replaced_files = replaced_;
-  status.scrub_rounds = rounds_;
+  status.scrub_passes = passes_;
 }
 
 }  // namespace coterie::node

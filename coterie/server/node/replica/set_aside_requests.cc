@@ -8,17 +8,17 @@
 namespace coterie::node {
 
 namespace {
-constexpr Duration dry_run_interval = milliseconds(1);  // less than a slice takes
+constexpr Duration speculation_interval = milliseconds(1);  // less than a slice takes
 constexpr Duration overruns_remembered = seconds(10);
 }  // namespace
 
 void SetAsideRequests::applied(const Entry& entry, const state::ApplyEffects& effects) {
-  if (entry.term != core_.raft.term()) return;  // its leader will give no verdict
+  if (entry.term != core_.raft.term()) return;  // its leader will give no ending
   const auto find = [this](SessionId session) {
     return std::ranges::find(requests_, session,
                              [](const Request& one) { return one.request.session; });
   };
-  if (const auto decided = find(effects.verdict_for); decided != requests_.end()) {
+  if (const auto decided = find(effects.ending_for); decided != requests_.end()) {
     requests_.erase(decided);
     core_.io.want_turn();  // for the clients that were paused
   }
@@ -37,7 +37,7 @@ void SetAsideRequests::applied(const Entry& entry, const state::ApplyEffects& ef
 }
 
 void SetAsideRequests::clear() {
-  dry_run_.reset();
+  speculation_.reset();
   requests_.clear();
 }
 
@@ -48,29 +48,29 @@ uint64_t SetAsideRequests::steps_max() const {
                                         settings.script_steps_at_once));
 }
 
-std::optional<state::ScriptVerdict> SetAsideRequests::try_first(Instant now) {
+std::optional<state::ScriptEnding> SetAsideRequests::try_first(Instant now) {
   const auto& [request, script] = requests_.front();
-  if (!dry_run_) {
+  if (!speculation_) {
     if (now - worked_at_ > overruns_remembered) overruns_ = 0;
-    dry_run_.emplace(core_.state.data(), request, steps_max());
+    speculation_.emplace(core_.state.data(), request, steps_max());
   }
   worked_at_ = now;
-  return script->killed ? dry_run_->verdict_of_kill() : dry_run_->advance();
+  return script->killed ? speculation_->ending_of_kill() : speculation_->advance();
 }
 
 bool SetAsideRequests::decide(Instant now, PayloadBuilder& body) {
-  if (!awaits_verdict()) return false;
-  const std::optional<state::ScriptVerdict> verdict = try_first(now);
-  if (!verdict) return false;
-  dry_run_.reset();
-  if (!verdict->killed) overruns_ = verdict->stopped != 0 ? overruns_ + 1 : 0;
+  if (!awaits_ending()) return false;
+  const std::optional<state::ScriptEnding> ending = try_first(now);
+  if (!ending) return false;
+  speculation_.reset();
+  if (!ending->killed) overruns_ = ending->stopped != 0 ? overruns_ + 1 : 0;
   requests_.front().script->can_be_killed = false;
-  verdict->encode_with(requests_.front().request, body);
+  ending->encode_with(requests_.front().request, body);
   return true;
 }
 
 Instant SetAsideRequests::next_deadline() const {
-  return awaits_verdict() ? worked_at_ + dry_run_interval : Instant::never();
+  return awaits_ending() ? worked_at_ + speculation_interval : Instant::never();
 }
 
 }  // namespace coterie::node

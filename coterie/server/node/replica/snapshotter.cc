@@ -149,7 +149,7 @@ bool Snapshotter::is_ready_to_stop(Instant now) {
     last_check_ = scrubber_.demand();
     last_check_until_ = now + last_check_patience;
   }
-  return scrubber_.verdict(*last_check_) ||
+  return scrubber_.check_result(*last_check_) ||
          (now >= last_check_until_ && !(scrubber_.has_damage() && snapshots_.making()));
 }
 

@@ -452,7 +452,7 @@ void Reads::tick(Now now) {
     refuse(pipelined_.front(), read_timed_out);
 }
 
-void Reads::excuse(Duration time, Now now) {
+void Reads::extend_deadlines(Duration time, Now now) {
   extend_limits(time, now);
   for (auto& [number, round] : rounds_) round.asked = std::min(round.asked + time, now.monotonic);
 }

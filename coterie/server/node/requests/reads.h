@@ -102,7 +102,7 @@ class Reads {
 
   void tick(Now now);
   // So much of the time up to now does not count against any read (long_work.h).
-  void excuse(Duration time, Now now);
+  void extend_deadlines(Duration time, Now now);
   // The same, except that a round without an answer is repeated as soon as without it.
   void extend_limits(Duration time, Now now);
   Instant next_deadline() const;
@@ -111,7 +111,9 @@ class Reads {
   uint64_t next_round() const { return next_round_; }
   uint64_t applied_round() const { return applied_round_; }
   std::optional<Now> complete_at() const { return complete_at_; }
-  Instant caught_up_at() const { return caught_up_at_; }  // the same, but moved by excuse()
+  Instant caught_up_at() const {
+    return caught_up_at_;
+  }  // the same, but moved by extend_deadlines()
   std::vector<std::pair<Ticket, Response>> take_answers() { return std::exchange(answers_, {}); }
   uint64_t pending_bytes() const { return pending_bytes_; }
 

@@ -193,11 +193,11 @@ state::State state_with(std::string_view key, const std::string& value) {
   const std::string_view opening[] = {"1", "000000000000000000000000000000aa", "1"};
   const std::string_view args[] = {key, value};
   state::State state;
-  const auto apply = [&](const state::BlockHeader& header, uint16_t command,
+  const auto apply = [&](const state::SectionHeader& header, uint16_t command,
                          std::span<const std::string_view> words) {
     PayloadBuilder encoded, body;
     const size_t size = state::encode_command(encoded, command, 0, words);
-    state::encode_block_header(body, header, size);
+    state::encode_section_header(body, header, size);
     body.append(encoded.view());
     const Entry entry = make_entry({.group = GroupId(1),
                                     .kind = EntryKind::commands,

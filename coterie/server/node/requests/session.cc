@@ -8,8 +8,8 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/element_reservations.h"
 #include "coterie/server/state/format/cancellation.h"
-#include "coterie/server/state/offers.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::node {
@@ -19,9 +19,9 @@ constexpr std::string_view not_executed = "CLUSTERDOWN not executed: no majority
 constexpr std::string_view unblocked =
     "UNBLOCKED the session of this node was closed while the client was waiting";
 constexpr Duration open_interval = milliseconds(500);
-// Of a block, which is what a frame holds, but one request at least. Small, so that on a slow link
+// Of a section, which is what a frame holds, but one request at least. Small, so that on a slow link
 // something arrives within resend_interval.
-constexpr size_t block_bytes_max = 1u << 20;
+constexpr size_t section_bytes_max = 1u << 20;
 constexpr unsigned resends_slower_max = 3;  // resend_interval is doubled so often
 constexpr Duration replies_full_interval = milliseconds(20);
 
@@ -120,7 +120,7 @@ void Session::forget_unsent(size_t position) {
   requests_.erase(requests_.begin() + static_cast<std::ptrdiff_t>(position));
 }
 
-// The request, or its acceptance of an offer, may have been lost on the way. Then it must not be sent
+// The request, or its acceptance of a reservation, may have been lost on the way. Then it must not be sent
 // again, since it would take an element for nobody. So the cancellation takes its place too.
 void Session::withdraw(uint64_t number, Now now) {
   submit_about(*this, state::number::cancel_request, number, 0, now);
@@ -145,9 +145,9 @@ void Session::withdraw(uint64_t number, Now now) {
   }
 }
 
-void Session::accept_offer(uint64_t number, Now now) {
+void Session::accept_reservation(uint64_t number, Now now) {
   if (ticket_of(number) == 0) return;  // its cancellation is on the way
-  submit_about(*this, state::accept_offer_number, number, 0, now);
+  submit_about(*this, state::accept_reservation_number, number, 0, now);
   requests_.back().accepts_for = number;
 }
 
@@ -179,9 +179,9 @@ void Session::drop_answered() {
 
 // With room for as much as recent turns brought, so that the slab is seldom copied to grow.
 void Session::begin_turn() {
-  turn_.extend(std::min(usual_turn_bytes_, block_bytes_max));
+  turn_.extend(std::min(usual_turn_bytes_, section_bytes_max));
   turn_.clear();
-  turn_.extend(state::block_header_bytes);
+  turn_.extend(state::section_header_bytes);
   turn_first_ = requests_.size();
 }
 
@@ -189,18 +189,18 @@ void Session::begin_turn() {
 Payload Session::seal_turn() {
   if (turn_.size() == 0) return {};
   Payload slab = turn_.take();
-  size_t offset = state::block_header_bytes;
+  size_t offset = state::section_header_bytes;
   const auto first = requests_.begin() + static_cast<std::ptrdiff_t>(turn_first_);
   for (auto request = first; request != requests_.end(); ++request) {
     request->bytes = slab.slice(offset, request->size_bytes);
     offset += request->size_bytes;
   }
   COTERIE_ASSERT(offset == slab.size());
-  usual_turn_bytes_ = std::max(slab.size(), std::min(usual_turn_bytes_, block_bytes_max) / 8 * 7);
+  usual_turn_bytes_ = std::max(slab.size(), std::min(usual_turn_bytes_, section_bytes_max) / 8 * 7);
   return slab;
 }
 
-Payload Session::open_block(Now now) {
+Payload Session::open_section(Now now) {
   open_again_ = now.monotonic + open_interval;
   const std::string node = std::to_string(options_.node.value);
   const std::string replica = options_.replica.text();
@@ -208,8 +208,8 @@ Payload Session::open_block(Now now) {
   const std::string_view args[] = {node, replica, nonce};
   PayloadBuilder command;
   const size_t size_bytes = state::encode_command(command, state::number::open_session, 0, args);
-  PayloadBuilder out(state::block_header_bytes + size_bytes);
-  state::encode_block_header(
+  PayloadBuilder out(state::section_header_bytes + size_bytes);
+  state::encode_section_header(
       out, {.session = SessionId(0), .first_number = 0, .acknowledged = 0, .count = 1}, size_bytes);
   out.append(command.view());
   return out.take();
@@ -230,45 +230,45 @@ size_t Session::may_send() const {
 }
 
 // The common case: all that is unsent came in this turn and fits the window. Its slab becomes the
-// block.
-Payload Session::turn_block() {
-  PayloadBuilder header(state::block_header_bytes);
-  state::encode_block_header(
+// section.
+Payload Session::turn_section() {
+  PayloadBuilder header(state::section_header_bytes);
+  state::encode_section_header(
       header,
       {.session = id_,
        .first_number = next_number(),
        .acknowledged = acknowledged() + (COTERIE_MUTANT("acknowledges-one-too-many") ? 1 : 0),
        .count = static_cast<uint32_t>(requests_.size() - sent_)},
-      turn_.size() - state::block_header_bytes);
+      turn_.size() - state::section_header_bytes);
   turn_.overwrite(0, header.view());
-  sent_bytes_ += turn_.size() - state::block_header_bytes;
+  sent_bytes_ += turn_.size() - state::section_header_bytes;
   sent_ = requests_.size();
   return seal_turn();
 }
 
-// One block of the requests in [first, end).
-void Session::encode_block(PayloadBuilder& out, size_t first, size_t end) const {
+// One section of the requests in [first, end).
+void Session::encode_section(PayloadBuilder& out, size_t first, size_t end) const {
   size_t bytes = 0;
   for (size_t i = first; i < end; ++i) bytes += requests_[i].size_bytes;
-  state::encode_block_header(out,
-                             {.session = id_,
-                              .first_number = first_number_ + first,
-                              .acknowledged = acknowledged(),
-                              .count = static_cast<uint32_t>(end - first)},
-                             bytes);
+  state::encode_section_header(out,
+                               {.session = id_,
+                                .first_number = first_number_ + first,
+                                .acknowledged = acknowledged(),
+                                .count = static_cast<uint32_t>(end - first)},
+                               bytes);
   for (size_t i = first; i < end; ++i) out.append(requests_[i].bytes.view());
 }
 
-// A block of the requests from position `first` on, as far as one should go; the rest follows.
-Payload Session::block_from(size_t first) {
+// A section of the requests from position `first` on, as far as one should go; the rest follows.
+Payload Session::section_from(size_t first) {
   const size_t end = std::max(sent_, may_send());
   size_t stop = first;
   size_t bytes = 0;
-  while (stop < end && (stop == first || bytes + requests_[stop].size_bytes <= block_bytes_max)) {
+  while (stop < end && (stop == first || bytes + requests_[stop].size_bytes <= section_bytes_max)) {
     bytes += requests_[stop++].size_bytes;
   }
-  PayloadBuilder out(state::block_header_bytes + bytes);
-  encode_block(out, first, stop);
+  PayloadBuilder out(state::section_header_bytes + bytes);
+  encode_section(out, first, stop);
   for (size_t i = sent_; i < stop; ++i) sent_bytes_ += requests_[i].size_bytes;
   if (stop < sent_) {
     resend_from_ = stop;
@@ -281,22 +281,22 @@ Payload Session::block_from(size_t first) {
 Payload Session::flush(Now now) {
   if (!id_) {
     seal_turn();
-    return now.monotonic >= open_again_ ? open_block(now) : Payload{};
+    return now.monotonic >= open_again_ ? open_section(now) : Payload{};
   }
-  const bool idle = now.monotonic - block_sent_ >= options_.keepalive_interval;
+  const bool idle = now.monotonic - section_sent_ >= options_.keepalive_interval;
   if (resend_from_ == SIZE_MAX && requests_.size() == sent_ && !idle) return {};
   const bool only_turn = resend_from_ == SIZE_MAX && turn_.size() > 0 && turn_first_ == sent_;
-  const bool fits = turn_.size() <= block_bytes_max || requests_.size() == sent_ + 1;
+  const bool fits = turn_.size() <= section_bytes_max || requests_.size() == sent_ + 1;
   if (only_turn && fits && may_send() == requests_.size()) {
-    progress_ = block_sent_ = now.monotonic;
-    return turn_block();
+    progress_ = section_sent_ = now.monotonic;
+    return turn_section();
   }
   seal_turn();
   const size_t first = std::min(resend_from_, sent_);
   resend_from_ = SIZE_MAX;
   if (first == sent_ && may_send() == sent_ && !idle) return {};
-  progress_ = block_sent_ = now.monotonic;
-  return block_from(first);
+  progress_ = section_sent_ = now.monotonic;
+  return section_from(first);
 }
 
 void Session::send_again() {
@@ -375,7 +375,7 @@ std::vector<uint64_t> Session::awaited() const {
 
 void Session::replied(const state::SessionReply& reply, Now now) {
   if (reply.session != id_ || !id_) return;
-  if (reply.reply.view() == state::offer_notice) return accept_offer(reply.number, now);
+  if (reply.reply.view() == state::reservation_notice) return accept_reservation(reply.number, now);
   progress_ = now.monotonic;
   resends_ = 0;
   if (auto waiting = waiting_.find(reply.number); waiting != waiting_.end()) {
@@ -408,7 +408,7 @@ void Session::advanced(const state::State& state, Now now) {
 }
 
 void Session::advanced(uint64_t last_applied, bool replies_full, Now now) {
-  // A later block can have emptied the window, but what was passed over must still be sent again.
+  // A later section can have emptied the window, but what was passed over must still be sent again.
   replies_full_ = replies_full || (replies_full_ && last_applied <= last_applied_);
   if (last_applied < first_number_) return;
   if (last_applied > last_applied_) progress_ = now.monotonic;
@@ -453,18 +453,18 @@ void Session::reconcile(std::optional<uint64_t> last_applied,
   std::erase_if(waiting_, [&](const auto& one) {
     const auto& [number, ticket] = one;
     std::optional<Reply> reply = kept(number);
-    const bool has_offer = reply && reply->view() == state::offer_notice;
-    if (has_offer) offered.push_back(number);
-    if (has_offer || (reply && reply->empty())) return false;
+    const bool has_reservation = reply && reply->view() == state::reservation_notice;
+    if (has_reservation) offered.push_back(number);
+    if (has_reservation || (reply && reply->empty())) return false;
     if (ticket != 0)
       answers_.emplace_back(ticket, reply ? Response(*std::move(reply)) : Response::unknown());
     return true;
   });
-  for (const uint64_t number : offered) accept_offer(number, now);
+  for (const uint64_t number : offered) accept_reservation(number, now);
 }
 
 // How long to wait for progress. Apply passes over what is sent while the state keeps too many
-// replies; the next block tells it which ones have arrived.
+// replies; the next section tells it which ones have arrived.
 Duration Session::patience() const {
   if (replies_full_) return replies_full_interval;
   return options_.resend_interval * (int64_t{1} << resends_);
@@ -493,7 +493,7 @@ void Session::tick(Now now) {
   }
 }
 
-void Session::excuse(Duration time, Now now) {
+void Session::extend_deadlines(Duration time, Now now) {
   extend_limits(time, now);
   progress_ = std::min(progress_ + time, now.monotonic);
 }
@@ -526,7 +526,7 @@ void Session::refuse_unsent(std::string_view error,
 
 Instant Session::next_deadline(bool leader_known) const {
   Instant next = Instant::never();
-  if (leader_known) next = id_ ? block_sent_ + options_.keepalive_interval : open_again_;
+  if (leader_known) next = id_ ? section_sent_ + options_.keepalive_interval : open_again_;
   for (const Request& request : requests_) {
     if (!request.wanted) continue;
     next = std::min(next, request.deadline);

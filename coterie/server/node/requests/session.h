@@ -17,7 +17,7 @@
 // Requests have a time limit: one that was never sent is answered "not executed", one that was is
 // answered "unknown" (and still sent until its outcome is known).
 //
-// The session also speaks for the clients that wait in the state: it accepts an offer (state/offers.h)
+// The session also speaks for the clients that wait in the state: it accepts a reservation (state/element_reservations.h)
 // only for a client that is still there.
 #pragma once
 
@@ -65,7 +65,7 @@ class Session {
   // See Gateway::unblock.
   bool unblock(Ticket ticket, Now now);
 
-  // The blocks to give to the leader now, as one frame; empty: nothing. Called at the end of a turn
+  // The sections to give to the leader now, as one frame; empty: nothing. Called at the end of a turn
   // when a leader is known, until it has nothing more or the link to the leader has enough.
   Payload flush(Now now);
   // What was given still waits for the link to the leader: no reason to send it again.
@@ -74,8 +74,8 @@ class Session {
   void link_is_slow(Now now) {
     if (!replies_full_) link_is_busy(now);
   }
-  // The next flush() gives a block even if there is no request, which leads to an entry.
-  void keep_alive(Instant now) { block_sent_ = now - options_.keepalive_interval; }
+  // The next flush() gives a section even if there is no request, which leads to an entry.
+  void keep_alive(Instant now) { section_sent_ = now - options_.keepalive_interval; }
   // More is to be given in the next turn already.
   bool wants_turn() const { return id_ && (resend_from_ != SIZE_MAX || may_send() > sent_); }
   uint64_t pass() const { return pass_; }
@@ -103,7 +103,7 @@ class Session {
   // Answers requests whose time is over and decides to send again.
   void tick(Now now);
   // So much of the time up to now does not count against any request (long_work.h).
-  void excuse(Duration time, Now now);
+  void extend_deadlines(Duration time, Now now);
   // The same for their time limits alone. What may be lost is sent again as soon as without it.
   void extend_limits(Duration time, Now now);
   Instant next_deadline(bool leader_known) const;
@@ -143,9 +143,10 @@ class Session {
     Payload bytes;  // the encoded command; filled in by seal_turn()
     uint32_t size_bytes = 0;
     bool blocking = false;
-    uint64_t accepts_for = 0;  // the number of the waiting request, if this one accepts its offer
-    bool wanted = true;        // somebody waits for the reply
-    bool answered = false;     // the reply is known, or it waits in the state: see waiting_
+    uint64_t accepts_for =
+        0;               // the number of the waiting request, if this one accepts its reservation
+    bool wanted = true;  // somebody waits for the reply
+    bool answered = false;  // the reply is known, or it waits in the state: see waiting_
     Instant deadline;
   };
 
@@ -161,15 +162,15 @@ class Session {
   void drop_answered();
   void forget_unsent(size_t position);
   void withdraw(uint64_t number, Now now);
-  void accept_offer(uint64_t number, Now now);
+  void accept_reservation(uint64_t number, Now now);
   void set_aside(size_t position);
   void start_session_anew();
   void begin_turn();
   Payload seal_turn();
-  Payload open_block(Now now);
-  Payload turn_block();
-  void encode_block(PayloadBuilder& out, size_t first, size_t end) const;
-  Payload block_from(size_t first);
+  Payload open_section(Now now);
+  Payload turn_section();
+  void encode_section(PayloadBuilder& out, size_t first, size_t end) const;
+  Payload section_from(size_t first);
   // Every number up to this one is answered or waits in the state: its kept reply is no longer
   // needed.
   uint64_t acknowledged() const { return first_number_ - 1; }
@@ -189,14 +190,14 @@ class Session {
   uint64_t pass_ = 0;
   uint64_t pending_bytes_ = 0;
   uint64_t sent_bytes_ = 0;  // of requests sent and not answered
-  PayloadBuilder turn_;      // this turn's commands behind room for a block header
+  PayloadBuilder turn_;      // this turn's commands behind room for a section header
   size_t turn_first_ = 0;    // position of the first request that is in turn_
   size_t usual_turn_bytes_ = 0;
   Ticket last_ticket_ = 0;
   Instant progress_{0};        // when something was last sent or applied
   unsigned resends_ = 0;       // in a row, without progress
   bool replies_full_ = false;  // the state keeps no more until some are acknowledged
-  Instant block_sent_{0};      // when a block of this session last went out
+  Instant section_sent_{0};    // when a section of this session last went out
   std::vector<std::pair<Ticket, Response>> answers_;
 };
 

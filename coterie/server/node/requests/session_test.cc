@@ -14,7 +14,7 @@ namespace {
 
 Now at(int64_t ms) { return {Instant{0} + milliseconds(ms), WallTime{1'000 + ms}}; }
 
-// A log of entries, each with the blocks that were given, and the state that has applied a part of
+// A log of entries, each with the sections that were given, and the state that has applied a part of
 // it.
 class Bench {
  public:
@@ -71,7 +71,7 @@ class Bench {
     PayloadBuilder command, block;
     const size_t size =
         state::encode_command(command, state::number::close_session, 0, {&argument, 1});
-    state::encode_block_header(block, {SessionId(0), 0, 0, 1}, size);
+    state::encode_section_header(block, {SessionId(0), 0, 0, 1}, size);
     block.append(command.view());
     append(block.take(), ms);
   }
@@ -113,7 +113,7 @@ TEST(Session, SentAgainIsAppliedOnce) {
   bench.submit(1, "incr", {"n"});
   bench.submit(2, "incr", {"n"});
   ASSERT_TRUE(bench.take());
-  bench.session->send_again();  // the leader changed: nobody knows whether the block arrived
+  bench.session->send_again();  // the leader changed: nobody knows whether the section arrived
   ASSERT_TRUE(bench.take());
   bench.apply();
   EXPECT_EQ(bench.answers[1], ":1\r\n");
@@ -345,7 +345,7 @@ TEST(Session, TheWindowIsKept) {
   EXPECT_EQ(bench.answers[25], ":25\r\n");
 }
 
-// Blocks are lost, repeated and delayed at random; snapshots skip entries; the counter is exact all
+// Sections are lost, repeated and delayed at random; snapshots skip entries; the counter is exact all
 // the same.
 TEST(Session, RandomTroubleChangesNothing) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {

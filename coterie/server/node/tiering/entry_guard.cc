@@ -7,7 +7,7 @@
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/format/leader_section.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/needed_values.h"
@@ -23,7 +23,7 @@ constexpr uint64_t entry_bytes_per_listed_hash = 32;  // so that expiry keeps up
 void fetch_named_values(const state::State& state, std::string_view blocks,
                         state::WantedValues& wanted) {
   std::vector<std::string_view> args;
-  (void)state::each_block(blocks, [&](const state::BlockView& block) {
+  (void)state::each_section(blocks, [&](const state::SectionView& block) {
     block.each([&](uint64_t, const state::CommandView& request) {
       state::want_values(state.data(), request, wanted, args);
     });
@@ -49,8 +49,8 @@ void visit_due_hashes(const state::Keyspace& keys, int64_t time_ms, const Visit&
 Entry with_first_command(Entry entry, uint16_t command, const std::vector<std::string>& args) {
   PayloadBuilder body;
   reserve_entry_header(body);
-  state::encode_leader_block(body, command,
-                             std::vector<std::string_view>(args.begin(), args.end()));
+  state::encode_leader_section(body, command,
+                               std::vector<std::string_view>(args.begin(), args.end()));
   body.append(entry.body().view());
   entry.kind = EntryKind::commands;
   return seal_entry(entry, body);

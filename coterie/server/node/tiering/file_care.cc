@@ -99,7 +99,7 @@ ValueFile* FileCare::file_to_scrub(Instant now) {
   }
   scrubbed_ = 0;
   scrub_at_ = now + options_.scrub_pause;
-  ++store_.counters.scrub_rounds;
+  ++store_.counters.scrub_passes;
   return nullptr;
 }
 

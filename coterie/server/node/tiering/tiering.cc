@@ -7,7 +7,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/format/leader_section.h"
 #include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/sharding/slot_import.h"
@@ -308,7 +308,7 @@ void Tiering::fetch_for(const Entry& entry, const state::State& state,
   if (entry.kind != EntryKind::commands ||
       state::find_leader_command(entry.body().view(), state::stop_calls_number))
     return wanted.fetch();
-  (void)state::each_block(entry.body().view(), [&](const state::BlockView& block) {
+  (void)state::each_section(entry.body().view(), [&](const state::SectionView& block) {
     block.each([&](uint64_t, const state::CommandView& command) {
       state::want_values(state.data(), command, wanted, args_);
     });

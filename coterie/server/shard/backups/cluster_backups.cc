@@ -260,8 +260,8 @@ void ClusterBackups::turn() {
   const Duration work = groups_.busy_time(groups_.self());
   for (auto at = readers_.begin(); at != readers_.end();) {
     Reader& reader = (at++)->second;
-    const Duration excused = work - std::exchange(reader.own_work, work);
-    if (reader.deadline != Instant::never()) reader.deadline = reader.deadline + excused;
+    const Duration extension = work - std::exchange(reader.own_work, work);
+    if (reader.deadline != Instant::never()) reader.deadline = reader.deadline + extension;
     drive(reader, now);
     if (reader.ended) end(reader.id);
   }

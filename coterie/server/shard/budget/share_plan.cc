@@ -39,7 +39,7 @@ struct BudgetPool {
 
 class SharePlanner {
  public:
-  explicit SharePlanner(const Survey& survey);
+  explicit SharePlanner(const UsagePoll& usage_poll);
   std::map<GroupId, BudgetShares> plan();
 
  private:
@@ -48,22 +48,22 @@ class SharePlanner {
     BudgetShare old;
     int64_t reserved = 0;
   };
-  const BudgetReport& report_of(GroupId group) const { return survey_.groups.at(group).report; }
+  const BudgetReport& report_of(GroupId group) const { return usage_poll_.groups.at(group).report; }
   bool can_evict(GroupId group) const {
     return shares_.contains(group) && report_of(group).evictable;
   }
   template <class UseOf>
   BudgetPool pool_of(const std::vector<GroupId>& members, const UseOf& use_of) const;
   BudgetShare share_in(const BudgetPool& pool, uint64_t limit, const Use& use) const;
-  uint64_t limit_of(const Survey::Node& node) const;
-  void share_node(const Survey::Node& node);
-  void limit_claim(const Survey::Node& node, GroupId group, const BudgetShare& share);
+  uint64_t limit_of(const UsagePoll::Node& node) const;
+  void share_node(const UsagePoll::Node& node);
+  void limit_claim(const UsagePoll::Node& node, GroupId group, const BudgetShare& share);
   void count_groups();
   void share_maxmemory();
   void share_quotas();
   void evict_among(const std::vector<GroupId>& members, uint64_t excess);
 
-  const Survey& survey_;
+  const UsagePoll& usage_poll_;
   std::vector<GroupId> all_;
   // Both may have reported the same keys, because slots were changing hands, or a prefix rule was moving them.
   std::vector<std::pair<GroupId, GroupId>> overlaps_;
@@ -72,10 +72,10 @@ class SharePlanner {
   std::map<GroupId, uint64_t> to_evict_;
 };
 
-SharePlanner::SharePlanner(const Survey& survey) : survey_(survey) {
+SharePlanner::SharePlanner(const UsagePoll& usage_poll) : usage_poll_(usage_poll) {
   state::SlotSet seen;
   bool all_answered = true;
-  for (const auto& [group, one] : survey.groups) {
+  for (const auto& [group, one] : usage_poll.groups) {
     const state::SlotSet owned = state::slot_set_of(one.report.owned);
     if ((seen & owned).any()) {
       for (const GroupId other : all_) {
@@ -86,7 +86,7 @@ SharePlanner::SharePlanner(const Survey& survey) : survey_(survey) {
     for (const GroupId other : all_) {
       const state::BudgetReport& report = report_of(other);
       if (report.prefix_rules != one.report.prefix_rules && owned.any() && !report.owned.empty() &&
-          one.answered && survey.groups.at(other).answered)
+          one.answered && usage_poll.groups.at(other).answered)
         overlaps_.emplace_back(other, group);
     }
     seen |= owned;
@@ -94,7 +94,7 @@ SharePlanner::SharePlanner(const Survey& survey) : survey_(survey) {
     all_answered &= one.answered;
   }
   slots_add_up_ = overlaps_.empty() && seen.all();
-  for (const auto& [group, one] : survey.groups) {
+  for (const auto& [group, one] : usage_poll.groups) {
     if (!one.answered) continue;
     const state::GroupBudget& budget = one.report.budget;
     shares_[group] = {
@@ -127,11 +127,11 @@ BudgetPool SharePlanner::pool_of(const std::vector<GroupId>& members, const UseO
   return pool;
 }
 
-// The other half of what is free covers what groups take under their old grants during the survey.
+// The other half of what is free covers what groups take under their old grants during the usage poll.
 BudgetShare SharePlanner::share_in(const BudgetPool& pool, uint64_t limit, const Use& use) const {
   if (limit == 0) return {};
   uint64_t elsewhere = bytes_above(pool.used, use.own);
-  if (survey_.lacks_groups) elsewhere = std::max(elsewhere, use.old.elsewhere);
+  if (usage_poll_.lacks_groups) elsewhere = std::max(elsewhere, use.old.elsewhere);
   const uint64_t free = slots_add_up_ ? bytes_above(limit, use.own + elsewhere + pool.claimed) : 0;
   const uint64_t groups = std::max<uint64_t>(pool.groups, 1);
   uint64_t more = free / 4 / groups;
@@ -144,7 +144,7 @@ BudgetShare SharePlanner::share_in(const BudgetPool& pool, uint64_t limit, const
 
 // As on one server, a maxmemory above the ceiling replaces it, unless there is tiering. A node has the
 // part of its slots.
-uint64_t SharePlanner::limit_of(const Survey::Node& node) const {
+uint64_t SharePlanner::limit_of(const UsagePoll::Node& node) const {
   uint64_t ceiling = node.ceiling, maxmemory = 0, credit = 0;
   state::SlotSet owned;
   for (const GroupId group : node.groups) {
@@ -164,7 +164,7 @@ uint64_t SharePlanner::limit_of(const Survey::Node& node) const {
   return std::max<uint64_t>(limit, 1);
 }
 
-void SharePlanner::share_node(const Survey::Node& node) {
+void SharePlanner::share_node(const UsagePoll::Node& node) {
   const uint64_t limit = limit_of(node);
   if (limit == 0) return;
   const auto use_of = [](const BudgetReport& one) {
@@ -201,7 +201,8 @@ void SharePlanner::share_node(const Survey::Node& node) {
 
 // A claim is granted only if it fits beside all others. If it fits beside those of the lower groups, it is
 // not refused either, but waits until the higher ones have been.
-void SharePlanner::limit_claim(const Survey::Node& node, GroupId group, const BudgetShare& share) {
+void SharePlanner::limit_claim(const UsagePoll::Node& node, GroupId group,
+                               const BudgetShare& share) {
   const BudgetReport& report = report_of(group);
   BudgetShares& shares = shares_.at(group);
   // In a cache the node is above its limit until keys have been evicted.
@@ -298,7 +299,7 @@ bool is_about_the_same(const state::GroupBudget& budget, const BudgetShares& nex
 }
 
 void SharePlanner::count_groups() {
-  for (const Survey::Node& node : survey_.nodes) {
+  for (const UsagePoll::Node& node : usage_poll_.nodes) {
     for (const GroupId group : node.groups) {
       if (!shares_.contains(group)) continue;
       uint64_t& most = shares_[group].groups_on_node;
@@ -311,8 +312,8 @@ std::map<GroupId, BudgetShares> SharePlanner::plan() {
   const auto evicting = std::ranges::count_if(all_, [&](GroupId one) { return can_evict(one); });
   for (auto& [group, shares] : shares_)
     shares.evictable_elsewhere = evicting > (can_evict(group) ? 1 : 0);
-  for (const Survey::Node& node : survey_.nodes) share_node(node);
-  if (survey_.counts_groups) count_groups();
+  for (const UsagePoll::Node& node : usage_poll_.nodes) share_node(node);
+  if (usage_poll_.counts_groups) count_groups();
   share_maxmemory();
   share_quotas();
   for (auto& [group, shares] : shares_)
@@ -323,38 +324,38 @@ std::map<GroupId, BudgetShares> SharePlanner::plan() {
   return std::move(shares_);
 }
 
-SurveyNeed need_of_share(const BudgetShare& share, uint64_t limit, uint64_t own) {
-  if (share.limit != limit || has_used_half(share, own)) return SurveyNeed::now;
-  if (limit == 0 || own == share.base) return SurveyNeed::none;
-  if (share.is_exceeded(own) != share.is_exceeded(share.base)) return SurveyNeed::soon;
+PollNeed need_of_share(const BudgetShare& share, uint64_t limit, uint64_t own) {
+  if (share.limit != limit || has_used_half(share, own)) return PollNeed::now;
+  if (limit == 0 || own == share.base) return PollNeed::none;
+  if (share.is_exceeded(own) != share.is_exceeded(share.base)) return PollNeed::soon;
   const bool has_shrunk = bytes_above(share.base, own) > share.grant - share.base;
-  return has_shrunk || is_nearly_used_up(share) ? SurveyNeed::some_time : SurveyNeed::none;
+  return has_shrunk || is_nearly_used_up(share) ? PollNeed::some_time : PollNeed::none;
 }
 
 }  // namespace
 
-std::map<GroupId, BudgetShares> plan_shares(const Survey& survey) {
-  return SharePlanner(survey).plan();
+std::map<GroupId, BudgetShares> plan_shares(const UsagePoll& usage_poll) {
+  return SharePlanner(usage_poll).plan();
 }
 
-SurveyNeed need_of_survey(const BudgetReport& report) {
+PollNeed need_of_poll(const BudgetReport& report) {
   const BudgetShares& shares = report.budget.shares;
-  if (shares.ceiling != report.ceiling) return SurveyNeed::now;
-  SurveyNeed need = std::max(need_of_share(shares.memory, report.maxmemory, report.own),
-                             need_of_share(shares.node, shares.node.limit, report.own_on_node()));
+  if (shares.ceiling != report.ceiling) return PollNeed::now;
+  PollNeed need = std::max(need_of_share(shares.memory, report.maxmemory, report.own),
+                           need_of_share(shares.node, shares.node.limit, report.own_on_node()));
   for (const state::QuotaReport& quota : report.quotas)
     need =
         std::max(need, need_of_share(share_of_quota(shares, quota.name), quota.limit, quota.own));
   const uint64_t stored = report.own - static_cast<uint64_t>(report.budget.reserved.bytes);
   if (report.evictable && (shares.memory.is_exceeded(stored) ||
                            shares.node.is_exceeded(bytes_above(stored, report.beside_ceiling))))
-    need = std::max(need, SurveyNeed::soon);
+    need = std::max(need, PollNeed::soon);
   // Such a share is from the time when maxmemory replaced the ceiling.
   if (report.has_two_limits && shares.node.limit > report.ceiling + shares.node.elsewhere)
-    need = std::max(need, SurveyNeed::some_time);
+    need = std::max(need, PollNeed::some_time);
   if (shares.partial || shares.claimed_elsewhere > 0 || report.budget.claim > 0 ||
       (shares.node.limit > 0 && report.arriving > shares.slack))
-    need = std::max(need, SurveyNeed::some_time);
+    need = std::max(need, PollNeed::some_time);
   return need;
 }
 

@@ -1,4 +1,4 @@
-// Plans for surveys that are hard to bring about in a cluster.
+// Plans for usage polls that are hard to bring about in a cluster.
 #include "coterie/server/shard/budget/share_plan.h"
 
 #include <gtest/gtest.h>
@@ -9,14 +9,14 @@ namespace {
 class SharePlan : public ::testing::Test {
  protected:
   SharePlan() {
-    survey_.groups[first] = {{.working = 10, .owned = {{0, 99}}}, true, true};
-    survey_.groups[second] = {{.working = 10, .owned = {{100, state::slots - 1}}}, true, true};
-    survey_.nodes = {{1'000, {first, second}}};
+    usage_poll_.groups[first] = {{.working = 10, .owned = {{0, 99}}}, true, true};
+    usage_poll_.groups[second] = {{.working = 10, .owned = {{100, state::slots - 1}}}, true, true};
+    usage_poll_.nodes = {{1'000, {first, second}}};
   }
-  state::BudgetReport& report(GroupId group) { return survey_.groups[group].report; }
+  state::BudgetReport& report(GroupId group) { return usage_poll_.groups[group].report; }
 
   static constexpr GroupId first{2}, second{3};
-  Survey survey_;
+  UsagePoll usage_poll_;
 };
 
 TEST_F(SharePlan, EvictsNothingForKeysThatAreChangingHands) {
@@ -27,20 +27,20 @@ TEST_F(SharePlan, EvictsNothingForKeysThatAreChangingHands) {
     report(group).evictable = true;
     report(group).samples = {{.bytes = 400}};
   }
-  auto plan = plan_shares(survey_);
+  auto plan = plan_shares(usage_poll_);
   EXPECT_EQ(plan.at(first).evict_until + plan.at(second).evict_until, 0u);
   report(first).owned = {{0, 0}};
   report(second).owned = {{1, state::slots - 1}};
   report(second).prefix_rules = 1;
-  plan = plan_shares(survey_);
+  plan = plan_shares(usage_poll_);
   EXPECT_EQ(plan.at(first).evict_until + plan.at(second).evict_until, 0u);
 }
 
 TEST_F(SharePlan, LeavesASilentGroupItsPartOfTheNode) {
   report(second).own = 200;
   report(second).budget.shares.node = {.limit = 1'000};
-  survey_.groups[second].answered = false;
-  const auto plan = plan_shares(survey_);
+  usage_poll_.groups[second].answered = false;
+  const auto plan = plan_shares(usage_poll_);
   EXPECT_FALSE(plan.contains(second));
   EXPECT_EQ(plan.at(first).node.elsewhere, 600u);
 }
@@ -53,15 +53,15 @@ TEST_F(SharePlan, WithTieringANodeKeepsItsCeilingForWhatStaysInMemory) {
     report(group).has_two_limits = report(group).evictable = true;
     report(group).samples = {{.bytes = 600}};
   }
-  const auto plan = plan_shares(survey_);
+  const auto plan = plan_shares(usage_poll_);
   EXPECT_EQ(plan.at(first).node.limit, 1'000u);
   EXPECT_EQ(plan.at(first).evict_until + plan.at(second).evict_until, 200u);
 }
 
 TEST_F(SharePlan, GoesByTheFullestNodeOfAGroup) {
   report(second).own = 900;
-  survey_.nodes.push_back({500, {first}});
-  const state::BudgetShare share = plan_shares(survey_).at(first).node;
+  usage_poll_.nodes.push_back({500, {first}});
+  const state::BudgetShare share = plan_shares(usage_poll_).at(first).node;
   EXPECT_EQ(share.limit - share.elsewhere, 100u);
   EXPECT_LE(share.grant, 50u);
 }

@@ -70,12 +70,12 @@ DataGroup::DataGroup(const GroupHost& host, GroupId id, GroupFiles& files,
       host_(host),
       files_(files),
       service_(host.transport, host.control, *this, replica_, id),
-      rest_(host.beats, peers_, id, election_timeout(),
-            {[this](uint64_t told) { return refresh_hello(told); },
-             [this] { return encode_message(GroupMessage(service_.status())); }}) {
+      quiescence_(host.heartbeats, peers_, id, election_timeout(),
+                  {[this](uint64_t told) { return refresh_hello(told); },
+                   [this] { return encode_message(GroupMessage(service_.status())); }}) {
   options_.replica.remote_sessions = &service_;
   if (const state::Observer* of_node = host.clients.observer())
-    service_.observer().follower_marks = of_node->follower_marks;
+    service_.observer().sync_marks = of_node->sync_marks;
 }
 
 Result<std::unique_ptr<DataGroup>> DataGroup::start(const GroupHost& host, GroupId id,
@@ -224,22 +224,22 @@ void DataGroup::on_key_accesses() {
   if (!published.empty()) service_.publish({{}, std::exchange(published, {})});
 }
 
-void DataGroup::hear_beats() {
-  if (replica_) rest_.hear_peers(*replica_, cluster());
+void DataGroup::hear_heartbeats() {
+  if (replica_) quiescence_.hear_peers(*replica_, cluster());
 }
 
-void DataGroup::rest_or_wake(Instant now) {
+void DataGroup::quiesce_or_wake(Instant now) {
   if (!replica_) return;
   const bool settled = awake() && !is_stopping() && !removed() && !has_diverged() &&
                        !disk_is_full() && !changes_members() && !erasure_.has_work();
-  set_resting(rest_.end_turn(*replica_, cluster(), settled, now), now);
+  set_quiescent(quiescence_.end_turn(*replica_, cluster(), settled, now), now);
 }
 
 void DataGroup::end_turn(Instant now) {
   files_.turn(now);
   const bool is_due = files_.take_news() || touched_ || io_.wants_turn() || now >= wakes_at_;
   if (is_due) {
-    hear_beats();
+    hear_heartbeats();
     touched_ = false;
     io_.begin_turn();
     const node::Catalog* control = host_.control.catalog();
@@ -249,14 +249,14 @@ void DataGroup::end_turn(Instant now) {
     on_key_accesses();
     for (auto& [ticket, reply] : take_answers()) on_reply(ticket, std::move(reply));
     if (!local_reads_.empty() && !keeps_up(now)) give_reads_back();
-    rest_or_wake(now);
+    quiesce_or_wake(now);
     finish_turn();
     files_.set_joining(replica_ == nullptr);
     if (files_.waits_for_space()) wakes_at_ = std::min(wakes_at_, files_.next_deadline());
   }
   if ((is_due || now >= service_.next_deadline()) && service_.flush(now)) io_.want_turn();
   served_ = service_.serves();
-  rested_ = rests();
+  was_quiescent_ = is_quiescent();
   read_activity_ = replica_ ? replica_->read_activity() : 0;
   due_at_ = std::min(wakes_at_, service_.next_deadline());
 }

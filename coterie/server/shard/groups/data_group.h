@@ -9,7 +9,7 @@
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/shard/groups/group_link.h"
-#include "coterie/server/shard/groups/group_rest.h"
+#include "coterie/server/shard/groups/group_quiescence.h"
 #include "coterie/server/shard/groups/group_service.h"
 #include "coterie/server/state/data/activity.h"
 
@@ -22,7 +22,7 @@ struct GroupHost {
   const node::ControlGroup& control;
   node::ClientSink& clients;
   GroupLink::Answers& answers;  // gets the answers to read_for() and save_for()
-  NodeBeats& beats;
+  NodeHeartbeats& heartbeats;
 };
 
 class DataGroup final : private node::ClientSink, private node::Tickets, public node::Group {
@@ -41,7 +41,7 @@ class DataGroup final : private node::ClientSink, private node::Tickets, public 
 
   GroupService& service() { return service_; }
   bool serves() const { return touched_ ? service_.serves() : served_; }
-  bool rests_untouched() const { return rested_ && !touched_; }
+  bool is_quiescent_untouched() const { return was_quiescent_ && !touched_; }
   uint64_t read_activity() const { return read_activity_; }  // as in node::ConsensusReport
   bool changes_members() const { return member_changes_ && !member_changes_->idle(); }
 
@@ -60,9 +60,9 @@ class DataGroup final : private node::ClientSink, private node::Tickets, public 
 
   // Most groups have nothing to do in most turns. So whoever changes a group must touch() it first.
   void touch() {
-    if (!std::exchange(touched_, true)) hear_beats();
+    if (!std::exchange(touched_, true)) hear_heartbeats();
   }
-  void hear_beats();  // as GroupRest::hear_peers
+  void hear_heartbeats();  // as GroupQuiescence::hear_peers
   void end_turn(Instant now);
   Instant next_deadline() const;
   // A replica that waits for disk space has nothing to lose, and cannot close its log.
@@ -83,19 +83,19 @@ class DataGroup final : private node::ClientSink, private node::Tickets, public 
   state::LongScripts* long_scripts() override { return host_.clients.long_scripts(); }
   state::Observer* observer() override { return &service_.observer(); }
   void on_key_accesses() override;
-  void on_peer_hello(const node::Hello& hello) override { rest_.on_hello(hello); }
+  void on_peer_hello(const node::Hello& hello) override { quiescence_.on_hello(hello); }
   void give_reads_back();
-  void rest_or_wake(Instant now);
+  void quiesce_or_wake(Instant now);
 
   const GroupHost host_;
   GroupFiles& files_;
   GroupService service_;
-  GroupRest rest_;
+  GroupQuiescence quiescence_;
   std::map<node::Ticket, LocalCall> local_reads_;  // tickets and calls are in the same order
   bool touched_ = false;
   // Cached in the group's last turn, so that a walk over all groups reads little of an idle group.
   bool served_ = false;
-  bool rested_ = false;
+  bool was_quiescent_ = false;
   uint64_t read_activity_ = 0;
   Instant due_at_{INT64_MIN};
 };

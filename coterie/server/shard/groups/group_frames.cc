@@ -18,7 +18,7 @@ template <class Message>
 Payload encode_message(const Message& message) {
   return to_wire(message);
 }
-template Payload encode_message(const Beat&);
+template Payload encode_message(const NodeHeartbeat&);
 template Payload encode_message(const GroupMessage&);
 template Payload encode_message(const LinkRequests&);
 template Payload encode_message(const LinkEvents&);
@@ -28,7 +28,7 @@ std::optional<Message> decode_message(const Payload& bytes) {
   Result<Message> message = from_wire<Message>(bytes);
   return message ? std::optional(*std::move(message)) : std::nullopt;
 }
-template std::optional<Beat> decode_message(const Payload&);
+template std::optional<NodeHeartbeat> decode_message(const Payload&);
 template std::optional<GroupMessage> decode_message(const Payload&);
 template std::optional<LinkRequests> decode_message(const Payload&);
 template std::optional<LinkEvents> decode_message(const Payload&);

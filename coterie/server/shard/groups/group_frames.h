@@ -13,7 +13,7 @@
 #include "coterie/server/node/messages/envelope.h"
 #include "coterie/server/shard/groups/call_trace.h"
 #include "coterie/server/shard/groups/group_status.h"
-#include "coterie/server/shard/groups/node_beats.h"
+#include "coterie/server/shard/groups/node_heartbeats.h"
 #include "coterie/server/state/requests/effects.h"
 #include "coterie/server/state/sharding/operations.h"
 
@@ -118,7 +118,7 @@ struct Attach {
   std::vector<uint64_t> awaited = {};  // Session::awaited()
   Index told = {};  // the link has all Notices up to here; 0: it wants no old ones
 };
-struct Blocks {
+struct Sections {
   uint64_t pass = 0;  // both as in node::Forward
   Payload blocks = {};
 };
@@ -132,7 +132,7 @@ struct Interests {
 
   bool operator==(const Interests&) const = default;
 };
-using LinkRequest = std::variant<Attach, Blocks, RemoteRead, CancelRead, Interests>;
+using LinkRequest = std::variant<Attach, Sections, RemoteRead, CancelRead, Interests>;
 using LinkRequests = std::vector<LinkRequest>;
 
 // --- What the leader sends back, in the order in which it has happened.
@@ -229,7 +229,7 @@ class Transport {
   ~Transport() = default;
 };
 
-template <class Message>  // Beat, GroupMessage, LinkRequests or LinkEvents
+template <class Message>  // NodeHeartbeat, GroupMessage, LinkRequests or LinkEvents
 Payload encode_message(const Message& message);
 template <class Message>
 std::optional<Message> decode_message(const Payload& bytes);

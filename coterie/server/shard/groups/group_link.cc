@@ -9,7 +9,7 @@
 #include "coterie/server/node/replica/free_space.h"
 #include "coterie/server/node/replica/long_work.h"
 #include "coterie/server/state/data/activity.h"
-#include "coterie/server/state/format/offers.h"
+#include "coterie/server/state/format/element_reservations.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -130,21 +130,23 @@ void GroupLink::on_status(NodeId from, GroupStatus&& status, Now now) {
   if (status.term != term || from != leader_) open_stream(from);
   heard_at_ = now.monotonic;
   status_ = {std::move(status), now.monotonic};
-  claimed_status_ = {};
+  reported_status_ = {};
 }
 
-void GroupLink::on_claim(NodeId from, const IdleClaim& claim, Now heard_at) {
-  if (claim.status.empty() || claim.identity != identity_) return;
-  if (status_ && (heard_at.monotonic <= status_->heard_at || claim.term < status_->status.term ||
-                  claim.index < status_->status.applied))
+void GroupLink::on_idle_report(NodeId from, const IdleReport& idle_report, Now heard_at) {
+  if (idle_report.status.empty() || idle_report.identity != identity_) return;
+  if (status_ &&
+      (heard_at.monotonic <= status_->heard_at || idle_report.term < status_->status.term ||
+       idle_report.index < status_->status.applied))
     return;
   const Instant newest = std::max(heard_at_, heard_at.monotonic);
-  if (from != leader_ || !is_reachable(newest) || claim.status.data() != claimed_status_.data()) {
-    std::optional<GroupMessage> message = decode_message<GroupMessage>(claim.status);
+  if (from != leader_ || !is_reachable(newest) ||
+      idle_report.status.data() != reported_status_.data()) {
+    std::optional<GroupMessage> message = decode_message<GroupMessage>(idle_report.status);
     auto* status = message ? std::get_if<GroupStatus>(&*message) : nullptr;
     if (status == nullptr) return;
     on_status(from, std::move(*status), heard_at);
-    claimed_status_ = claim.status;
+    reported_status_ = idle_report.status;
   }
   status_->heard_at = heard_at.monotonic;
   heard_at_ = newest;
@@ -220,12 +222,12 @@ void GroupLink::on_peer_busy(NodeId peer, Now now) {
   // The leader may be waiting for that follower.
   if (!is_reachable(now.monotonic) || std::ranges::count(candidates_, peer) == 0) return;
   // A sign speaks for the time since the one before.
-  const Duration gap = now.monotonic - std::exchange(excused_at_, now.monotonic);
-  if (gap <= options_.election_timeout) excuse(gap, now);
+  const Duration gap = now.monotonic - std::exchange(extended_at_, now.monotonic);
+  if (gap <= options_.election_timeout) extend_deadlines(gap, now);
 }
 
-void GroupLink::excuse(Duration time, Now now) {
-  session_.excuse(time, now);
+void GroupLink::extend_deadlines(Duration time, Now now) {
+  session_.extend_deadlines(time, now);
   postpone_reads(time, now);
   heard_at_ = std::min(heard_at_ + time, now.monotonic);
 }
@@ -298,7 +300,7 @@ void GroupLink::take_own_replies(Now now) {
     note_reached(own.index);
     std::set<uint64_t> answered;
     for (const state::SessionReply& reply : own.replies) {
-      if (session_.ticket_of(reply.number) != 0 && reply.reply.view() != state::offer_notice)
+      if (session_.ticket_of(reply.number) != 0 && reply.reply.view() != state::reservation_notice)
         answered.insert(reply.number);
     }
     Executed executed;
@@ -318,7 +320,7 @@ void GroupLink::take_event(LinkEvent&& event, Now now) {
   if (const auto* reply = std::get_if<state::SessionReply>(&event)) {
     kept_reply_bytes_ += sizeof *reply + reply->reply.size();
     session_.replied(*reply, now);
-    if (reply->reply.view() != state::offer_notice) answered_early_.erase(reply->number);
+    if (reply->reply.view() != state::reservation_notice) answered_early_.erase(reply->number);
   } else if (auto* answer = std::get_if<ReadReply>(&event)) {
     Read* read = find_read(answer->number);
     if (read != nullptr && read->wanted) read->reply = std::move(answer->reply);
@@ -492,7 +494,7 @@ void GroupLink::send_requests(Now now) {
     if (Payload blocks = session_may_send() ? session_.flush(now) : Payload(); !blocks.empty()) {
       kept_reply_bytes_ = 0;
       handed += blocks.size();
-      requests.emplace_back(Blocks{session_.pass(), std::move(blocks)});
+      requests.emplace_back(Sections{session_.pass(), std::move(blocks)});
     }
     for (size_t bytes = 0; reads_sent_ < reads_.size() && bytes < requests_bytes_max;) {
       const Read& read = reads_[reads_sent_++];

@@ -81,16 +81,16 @@ class GroupLink {
   void on_own_replies(OwnReplies&& replies, Now now);
   void on_refused(NodeId from, const StreamRefused& refusal);
   void on_follower_reply(NodeId from, FollowerReply&& reply, Now now);
-  // A resting leader's claim, as of a beat that arrived at that time, counts as its status.
-  void on_claim(NodeId from, const IdleClaim& claim, Now heard_at);
+  // A quiescent leader's report, as of a node heartbeat that arrived at that time, counts as its status.
+  void on_idle_report(NodeId from, const IdleReport& idle_report, Now heard_at);
   // About once a second. From the first call on, an idle session is kept open by an empty message
   // in the stream, and not by an entry.
   void keep_alive(Now now);
   void on_link(NodeId peer, world::LinkChange change);
   void on_slow_link(NodeId peer, Now now);
   void on_peer_busy(NodeId peer, Now now);
-  void excuse(Duration time, Now now);         // see node/replica/long_work.h
-  void extend_limits(Duration time, Now now);  // as node::Session::extend_limits()
+  void extend_deadlines(Duration time, Now now);  // see node/replica/long_work.h
+  void extend_limits(Duration time, Now now);     // as node::Session::extend_limits()
 
   // A node has a link to every group, and most have nothing to do in most turns.
   bool is_due(Instant now) const { return now >= due_at_; }
@@ -157,18 +157,18 @@ class GroupLink {
   node::Session session_;
   Instant due_at_{INT64_MIN};
   std::optional<Instant> keep_alive_at_;
-  uint64_t kept_reply_bytes_ = 0;  // which the group keeps until the session's next block
+  uint64_t kept_reply_bytes_ = 0;  // which the group keeps until the session's next section
   ClusterId identity_;
   std::vector<NodeId> candidates_;  // for the leadership
   std::optional<HeardStatus> status_;
-  Payload claimed_status_;     // its bytes, if it came in a claim
+  Payload reported_status_;    // its bytes, if it came in a report
   Instant ask_at_{INT64_MIN};  // not before
   bool has_asked_ = false;
   Instant asked_since_;  // it has not been idle since
 
   NodeId leader_;  // 0: there is no stream
   Instant heard_at_{INT64_MIN / 2};
-  Instant excused_at_{INT64_MIN / 2};
+  Instant extended_at_{INT64_MIN / 2};
   StreamName name_;
   StreamName service_;
   std::optional<StreamEnd> end_;

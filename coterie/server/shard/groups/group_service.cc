@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/element_reservations.h"
 #include "coterie/server/state/feed_readers.h"
-#include "coterie/server/state/offers.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/text/replies.h"
@@ -150,7 +150,7 @@ bool GroupService::is_in_use(SessionId session, Instant now) const {
 bool GroupService::take_requests(NodeId from, Stream& stream, LinkRequests&& requests) {
   std::vector<uint64_t> cancelled;
   for (LinkRequest& request : requests) {
-    if (auto* blocks = std::get_if<Blocks>(&request)) {
+    if (auto* blocks = std::get_if<Sections>(&request)) {
       stream.pass = blocks->pass;
       replica_->on_forward(from, {id_, blocks->pass, std::move(blocks->blocks)});
     } else if (auto* read = std::get_if<RemoteRead>(&request)) {
@@ -201,11 +201,11 @@ bool GroupService::start_read(NodeId from, Stream& stream, RemoteRead&& read) {
   } else if (stream.reads_pause) {
     stream.paused_reads.push_back(std::move(read));
   } else {
-    // A dry run checks its locks itself.
-    const bool is_dry_run =
-        state::CommandView::trusted(read.command.view()).command() == state::number::dry_run;
+    // A speculative run checks its locks itself.
+    const bool is_speculation = state::CommandView::trusted(read.command.view()).command() ==
+                                state::number::speculate_on_copy;
     const bool stale =
-        (is_dry_run || (read.stale && keeps(*read.stale))) && !group_.doubts_membership();
+        (is_speculation || (read.stale && keeps(*read.stale))) && !group_.doubts_membership();
     const node::Ticket ticket = give_to_replica(read, stale);
     reads_.emplace_hint(reads_.end(), ticket, ReadUnderWay{from, std::move(read)});
   }
@@ -413,8 +413,8 @@ void GroupService::applied(const state::State& state, const state::ApplyEffects&
     if (!session) continue;
     if (session->replies_full) tell_progress(stream);  // the next entry may hide that
     // Apply has passed over what stood behind the long script.
-    if (effects.verdict_for == stream.told.session)
-      add_event(stream, GapRefused{effects.verdict_for, stream.pass, session->last_applied + 1});
+    if (effects.ending_for == stream.told.session)
+      add_event(stream, GapRefused{effects.ending_for, stream.pass, session->last_applied + 1});
   }
 }
 
@@ -520,8 +520,9 @@ bool GroupService::flush(Instant now) {
     more |= regulate_reads(node, stream);
   }
   const node::FreeSpace& space = replica_->majority_space();
-  // The status of a resting group is in its claim.
-  announce_at_ = group_.rests() ? Instant::never() : std::min(announce_at_, now + status_interval);
+  // The status of a quiescent group is in its report.
+  announce_at_ =
+      group_.is_quiescent() ? Instant::never() : std::min(announce_at_, now + status_interval);
   if (std::exchange(told_space_, space) == space && now < announce_at_) return more;
   announce_at_ = now + status_interval;
   const GroupStatus current = status();

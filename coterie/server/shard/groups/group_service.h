@@ -1,5 +1,5 @@
 // The service of a data group answers the links of all nodes (group_link.h), while its replica leads. It
-// gives their blocks and reads to the replica, and tells each link, in order, what applying the log has
+// gives their sections and reads to the replica, and tells each link, in order, what applying the log has
 // brought about for its session. It keeps nothing that must survive: a new leader begins with the state.
 //
 // What the group publishes goes to all links. Every replica keeps the latest of it, so that a change of
@@ -75,7 +75,7 @@ class GroupService final : public node::RemoteSessions {
     Instant heard_at;
     std::optional<ReplicaId> replica = {};  // none: it is not attached yet
     Advanced told = {};                     // also names the session
-    uint64_t pass = 0;                      // of its last blocks
+    uint64_t pass = 0;                      // of its last sections
     std::deque<LinkEvent> events = {};      // that are not in `end` yet
     uint64_t event_bytes = 0;
     uint64_t notice_bytes = 0;  // of those

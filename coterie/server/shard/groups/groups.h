@@ -97,7 +97,7 @@ class Groups {
   virtual node::StateSummary summary(GroupId group) const = 0;
   virtual node::StateSnapshot snapshot(GroupId group) const = 0;
   // Runs the request on this node's replica, without effect. REQUIRES: summary(group).has_keys
-  virtual Reply dry_run(GroupId group, const state::Rehearse& request) const = 0;
+  virtual Reply speculate(GroupId group, const state::Speculate& request) const = 0;
   // Registers a frozen copy of moving slots with this node's replica, as node::Durability::register_export does.
   virtual std::shared_ptr<const void> register_move(GroupId group,
                                                     const std::function<void()>& drop) = 0;
@@ -117,8 +117,8 @@ class Groups {
   virtual node::MemoryPressure memory_pressure() const { return node::MemoryPressure::none; }
   // As in node::Gateway.
   virtual node::GroupIndexes group_indexes() const { return {}; }
-  // All groups with keys on this node rest, so walks over them find nothing new.
-  virtual bool all_rest() const { return false; }
+  // All groups with keys on this node are quiescent, so walks over them find nothing new.
+  virtual bool all_quiescent() const { return false; }
   // The groups that this node leads, with the control group.
   virtual std::vector<GroupId> led_here() const = 0;
   virtual NodeId leader(GroupId group) const = 0;  // 0: none is known

@@ -7,8 +7,8 @@
 
 #include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 #include "coterie/server/state/sharding/shard_state.h"
-#include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::shard {
 
@@ -20,8 +20,8 @@ constexpr uint64_t congested_bytes = 4u << 20;       // leaves room on the link 
 // For a group in doubt: the repair may drop its keys, so no transaction may begin to write them.
 std::optional<Reply> refusal_of_transaction(uint16_t command,
                                             std::span<const std::string_view> args) {
-  if (command == state::number::staging && args.size() == 2)
-    return state::encode_vote({.outcome = state::Vote::Outcome::needs_rehearsal});
+  if (command == state::number::parallel_commit && args.size() == 2)
+    return state::encode_vote({.outcome = state::Vote::Outcome::needs_speculation});
   if (command != state::number::shard_operation) return std::nullopt;
   const auto operation = state::decode_request<state::Operation>(Payload::copy_of(args[0]));
   const auto* lock = operation ? std::get_if<state::Lock>(&*operation) : nullptr;
@@ -48,10 +48,10 @@ NodeGroups::NodeGroups(world::World& world, node::GroupMap& held, node::ControlG
       control_(control),
       clients_(clients),
       tickets_(tickets),
-      replicas_(held, {world, *this, control, clients, local_answers_, beats_}) {}
+      replicas_(held, {world, *this, control, clients, local_answers_, heartbeats_}) {}
 
 Result<void> NodeGroups::open() {
-  excuses_.listen();
+  extensions_.listen();
   COTERIE_TRY(files, world_.disk().list());
   if (std::ranges::count(files, node::shard_map_file, &world::FileInfo::name) > 0) {
     if (std::optional<StoredMap> stored = file_.load()) {
@@ -154,8 +154,8 @@ CallId NodeGroups::expect(CallId id, Call call) {
 
 // A group leaves the map only without slots, so the router may look for the keys elsewhere.
 Reply NodeGroups::answer_of_removed_group(uint16_t command) {
-  if (command == state::number::shard_operation || command == state::number::staging ||
-      command == state::number::rehearse || command == state::number::dry_run)
+  if (command == state::number::shard_operation || command == state::number::parallel_commit ||
+      command == state::number::speculate || command == state::number::speculate_on_copy)
     return reply_error("UNBLOCKED not executed: the group was removed");
   return state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
 }
@@ -309,7 +309,7 @@ NodeId NodeGroups::leader(GroupId group) const {
   if (group == state::control_group) return control_.leader();
   const GroupLink* link = find_link(group);
   return link == nullptr ? NodeId()
-                         : link->leader(world_.now().monotonic - excuses_.work_of_turn());
+                         : link->leader(world_.now().monotonic - extensions_.work_of_turn());
 }
 
 bool NodeGroups::has_full_disks(GroupId group) const {
@@ -371,7 +371,8 @@ bool NodeGroups::is_congested(NodeId to) const {
 void NodeGroups::on_frame(NodeId from, Payload frame) {
   if ((!map_ && replicas_.empty()) || !control_.is_peer(from)) return;
   const std::optional<node::Envelope> envelope = node::open_envelope(frame);
-  if (envelope && envelope->kind == node::EnvelopeKind::of_beat) return rest_.on_beat(from, frame);
+  if (envelope && envelope->kind == node::EnvelopeKind::of_node_heartbeat)
+    return heartbeat_exchange_.on_heartbeat(from, frame);
   if (envelope && envelope->kind == node::EnvelopeKind::of_replica)
     return replicas_.on_frame(from, *envelope, frame, map());
   std::optional<GroupMessage> message = decode_message<GroupMessage>(frame);
@@ -423,13 +424,13 @@ void NodeGroups::deliver_to_link(Received&& received, Now now) {
   } else if (auto* reply = std::get_if<FollowerReply>(&received.message)) {
     link->on_follower_reply(received.from, std::move(*reply), now);
   } else if (std::holds_alternative<WritesHeld>(received.message)) {
-    excuses_.on_writes_held(*link, received.from, now);
+    extensions_.on_writes_held(*link, received.from, now);
   }
 }
 
 void NodeGroups::on_link(NodeId peer, world::LinkChange change) {
   if (change == world::LinkChange::outgoing_up) lost_.erase(peer);
-  if (change != world::LinkChange::outgoing_up) beats_.on_link_broken(peer);
+  if (change != world::LinkChange::outgoing_up) heartbeats_.on_link_broken(peer);
   if (change == world::LinkChange::outgoing_down && lost_.insert(peer).second) ++links_lost_;
   for (const auto& [group, link] : links_) link->on_link(peer, change);
 }
@@ -465,9 +466,9 @@ void NodeGroups::take_local_answers() {
 void NodeGroups::begin_turn() {
   const Now now = world_.now();
   replaced_maps_.clear();
-  excuses_.excuse_own_work(now);
+  extensions_.extend_for_own_work(now);
   deliver_inbox();
-  rest_.begin_turn(now);
+  heartbeat_exchange_.begin_turn(now);
   for (const auto& [group, link] : links_) {
     if (link->is_due(now.monotonic)) link->tick(now);
   }
@@ -484,7 +485,7 @@ void NodeGroups::tend(Instant now) {
         "the files `shards` and g*-* in the data directory belong to another cluster than the "
         "others: use an empty --data");
   }
-  excuses_.excuse_slow_syncs(tend_interval);
+  extensions_.extend_for_slow_syncs(tend_interval);
   news_.compare_revisions();
   const std::optional<Now> complete_at = control_.freshness().complete_at;
   const Duration election_timeout = control_.election_timeout();
@@ -528,7 +529,7 @@ void NodeGroups::take_replies() {
 
 Instant NodeGroups::finish_turn() {
   const Now now = world_.now();
-  excuses_.excuse_own_work(now);
+  extensions_.extend_for_own_work(now);
   calls_at_.reset();
   Instant next = map_ ? tend_at_ : Instant::never();
   if (map_ && control_.cluster() && !stopping_ && !reconciler_.knows_forgotten_groups()) {
@@ -539,7 +540,8 @@ Instant NodeGroups::finish_turn() {
     if (link->is_due(now.monotonic)) link->end_turn(now, answers_);
     next = std::min(next, link->next_deadline());
   }
-  next = std::min({next, replicas_.next_deadline(), delays_.next_deadline(), rest_.end_turn(now)});
+  next = std::min({next, replicas_.next_deadline(), delays_.next_deadline(),
+                   heartbeat_exchange_.end_turn(now)});
   const bool has_work =
       control_was_called_ || !inbox_.empty() || !answers_.empty() || !local_answers_.empty();
   return has_work ? now.monotonic : next;

@@ -13,16 +13,16 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
+#include "coterie/server/shard/groups/deadline_extensions.h"
 #include "coterie/server/shard/groups/group_link.h"
 #include "coterie/server/shard/groups/group_news.h"
 #include "coterie/server/shard/groups/group_status.h"
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/groups/heartbeat_exchange.h"
 #include "coterie/server/shard/groups/local_delays.h"
 #include "coterie/server/shard/groups/map_file.h"
 #include "coterie/server/shard/groups/reconciler.h"
 #include "coterie/server/shard/groups/replicas.h"
-#include "coterie/server/shard/groups/rest_keeper.h"
-#include "coterie/server/shard/groups/time_excuses.h"
 
 namespace coterie::shard {
 
@@ -55,16 +55,16 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   const node::Catalog* catalog() const override { return control_.catalog(); }
   node::StateSummary summary(GroupId group) const override;
   node::StateSnapshot snapshot(GroupId group) const override;
-  Reply dry_run(GroupId group, const state::Rehearse& request) const override {
-    return find(group)->dry_run(request);
+  Reply speculate(GroupId group, const state::Speculate& request) const override {
+    return find(group)->speculate(request);
   }
   std::shared_ptr<const void> register_move(GroupId group,
                                             const std::function<void()>& drop) override {
     return find(group)->add_frozen_copy(node::FrozenCopies::Use::slot_move, drop);
   }
   node::GroupIndexes group_indexes() const override;
-  bool all_rest() const override {
-    return replicas_.all_rest() && map_ && map_->groups[0].slots.empty();
+  bool all_quiescent() const override {
+    return replicas_.all_quiescent() && map_ && map_->groups[0].slots.empty();
   }
   std::vector<GroupId> led_here() const override;
   NodeId leader(GroupId group) const override;
@@ -76,9 +76,9 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   uint64_t memory_ceiling_of(NodeId node) const override {
     return control_.memory_ceiling_of(node);
   }
-  Duration slow_sync() const override { return excuses_.slow_sync(); }
-  Duration busy_time(NodeId peer) const override { return excuses_.busy_time(peer); }
-  void tell_of_work() override { excuses_.tell_of_work(); }
+  Duration slow_sync() const override { return extensions_.slow_sync(); }
+  Duration busy_time(NodeId peer) const override { return extensions_.busy_time(peer); }
+  void tell_of_work() override { extensions_.tell_of_work(); }
   node::MemoryPressure memory_pressure() const override { return control_.pressure(); }
   void send(NodeId to, Topic topic, Payload message) override;
   void listen(Topic topic, Listener listener) override;
@@ -105,7 +105,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
 
   void on_frame(NodeId from, Payload frame);  // REQUIRES: node::has_envelope(frame)
   void on_link(NodeId peer, world::LinkChange change);
-  TimeExcuses& excuses() { return excuses_; }
+  DeadlineExtensions& extensions() { return extensions_; }
   void take_control_replies(node::Group::Answers& replies);  // leaves those that answer no call
 
   // Takes in what has arrived, runs the timers, and calls those who wait.
@@ -192,15 +192,15 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   GroupLink::Answers answers_;
   GroupLink::Answers local_answers_;  // of the groups of this node, on their way to `answers_`
   LocalDelays delays_{control_.options().local_delay};
-  NodeBeats beats_{
+  NodeHeartbeats heartbeats_{
       {control_.options().replica.raft.heartbeat_interval, control_.election_timeout()}};
   Replicas replicas_;
   Reconciler reconciler_{*this, *this, control_, replicas_};
   MessageOrder messages_{clients_, control_.options().replica.request_timeout / 2};
   GroupLinks links_;
   GroupNews news_{*this, links_, messages_};
-  TimeExcuses excuses_{world_, *this, control_, replicas_, links_};
-  RestKeeper rest_{world_, control_, beats_, replicas_, links_};
+  DeadlineExtensions extensions_{world_, *this, control_, replicas_, links_};
+  HeartbeatExchange heartbeat_exchange_{world_, control_, heartbeats_, replicas_, links_};
   uint64_t run_ = 0;  // drawn when the first link is made
   boost::unordered_flat_map<CallId, Call> calls_;
   std::vector<Received> inbox_;

@@ -41,7 +41,7 @@ void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
     if (has_left(group)) withdraw_unsent_calls(*link);
   }
   replicas_.follow(*map_);
-  rest_.follow(*map_);
+  heartbeat_exchange_.follow(*map_);
   control_.divert_messages([this](const state::Published& one, Index entry, const auto& follows) {
     messages_.receive(state::control_group, {entry, {one}, follows}, world_.now().monotonic);
   });

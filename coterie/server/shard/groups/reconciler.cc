@@ -19,7 +19,7 @@ constexpr Duration usual_fit_within = seconds(1);       // a fit replica was up 
 constexpr Duration usual_calm_time = seconds(30);  // without asking: the pauses are short again
 constexpr Duration usual_predecessor_patience = seconds(3);  // for its leader to be heard
 constexpr unsigned ask_doublings_max = 5;
-constexpr unsigned looks_between_resting = 5;
+constexpr unsigned looks_between_quiescent = 5;
 constexpr Duration record_retry_interval = seconds(1);  // after an error
 
 bool is_among(const std::vector<NodeId>& nodes, NodeId node) {
@@ -53,10 +53,10 @@ void Reconciler::look(const state::ShardMap& map, bool fresh, bool stopping, Ins
   std::erase_if(duties_, [&](const auto& one) { return replicas_.find(one.first) == nullptr; });
   const bool should_follow = stopping || control_.drain_grace().has_value();
   if (std::exchange(map_version_, map.version) != map.version) looks_ = 0;
-  skips_resting_ = looks_++ % looks_between_resting != 0 && !should_follow;
+  skips_quiescent_ = looks_++ % looks_between_quiescent != 0 && !should_follow;
   for (const state::GroupRecord& record : map.groups) {
     DataGroup* own = replicas_.find(record.id);
-    if (own == nullptr || (skips_resting_ && own->rests_untouched())) continue;
+    if (own == nullptr || (skips_quiescent_ && own->is_quiescent_untouched())) continue;
     if (!record.identity || own->cluster() != record.identity) continue;
     Duty& duty = duties_[record.id];
     own->obey(node::AvoidLeading{should_follow});
@@ -222,7 +222,7 @@ void Reconciler::record_members(Instant now) {
   if (recording_ || now < record_at_ || map == nullptr) return;
   std::optional<state::ShardMap> next;
   for (const auto& [group, own] : replicas_.all()) {
-    if (skips_resting_ && own->rests_untouched()) continue;
+    if (skips_quiescent_ && own->is_quiescent_untouched()) continue;
     const state::GroupRecord* record = map->find(group);
     if (record == nullptr || !own->serves()) continue;
     const bool is_successor = record->identity && record->identity != own->cluster();

@@ -61,8 +61,8 @@ class Reconciler {
   std::map<GroupId, Duty> duties_;
   std::map<GroupId, state::GroupRecord> forgotten_;
   uint64_t map_version_ = 0;
-  unsigned looks_ = 0;          // calls of look() with that map
-  bool skips_resting_ = false;  // in this look
+  unsigned looks_ = 0;            // calls of look() with that map
+  bool skips_quiescent_ = false;  // in this look
   bool recording_ = false;
   Instant record_at_{INT64_MIN};
 };

@@ -76,7 +76,7 @@ node::Ticket ReplicaWaits::await(const node::ReplicasWanted& wanted) {
   const node::Ticket ticket = groups_.tickets().take();
   Wait wait{wanted, control_.last_applied(), now,
             wanted.timeout ? now + *wanted.timeout : Instant::never(), now};
-  if (survey(ticket, wait, now).satisfies(wanted) && !asks_leaders) return 0;
+  if (poll_groups(ticket, wait, now).satisfies(wanted) && !asks_leaders) return 0;
   waits_.emplace(ticket, std::move(wait));
   look_at_ = now;
   return ticket;
@@ -97,7 +97,7 @@ void ReplicaWaits::take_answers(node::Group::Answers& answers) {
   look_at_ = Instant::never();
   for (auto at = waits_.begin(); at != waits_.end();) {
     Wait& wait = at->second;
-    const node::ReplicaCount lowest = survey(at->first, wait, now);
+    const node::ReplicaCount lowest = poll_groups(at->first, wait, now);
     if (lowest.satisfies(wait.wanted) || now >= wait.deadline) {
       answers.emplace_back(at->first, lowest.reply(wait.wanted.synced));
       at = waits_.erase(at);
@@ -109,7 +109,7 @@ void ReplicaWaits::take_answers(node::Group::Answers& answers) {
 }
 
 // Returns the lowest count so far, and asks the groups that have too few copies, if that is due.
-node::ReplicaCount ReplicaWaits::survey(node::Ticket ticket, Wait& wait, Instant now) {
+node::ReplicaCount ReplicaWaits::poll_groups(node::Ticket ticket, Wait& wait, Instant now) {
   const node::ReplicasWanted& wanted = wait.wanted;
   const bool asks = now >= wait.ask_at;
   if (asks)

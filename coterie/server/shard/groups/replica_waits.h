@@ -46,7 +46,7 @@ class ReplicaWaits {
   node::ReplicaCount guaranteed(size_t others, bool synced) const;
   node::ReplicaCount count_in_control(const node::PeerProgress::Committed& entry,
                                       const node::ReplicasWanted& wanted) const;
-  node::ReplicaCount survey(node::Ticket ticket, Wait& wait, Instant now);
+  node::ReplicaCount poll_groups(node::Ticket ticket, Wait& wait, Instant now);
   void on_message(NodeId from, const Payload& bytes);
 
   NodeGroups& groups_;

@@ -131,14 +131,14 @@ const std::vector<GroupId>& Replicas::end_turn(Instant now) {
     for (auto& [group, files] : files_) files.turn(now);
   }
   worked_.clear();
-  all_rest_ = !all_.empty();
+  all_quiescent_ = !all_.empty();
   read_activity_ = 0;
   for (const auto& [group, replica] : all_) {
     if (now >= replica->next_deadline()) {
       replica->end_turn(now);
       worked_.push_back(group);
     }
-    all_rest_ = all_rest_ && replica->rests_untouched();
+    all_quiescent_ = all_quiescent_ && replica->is_quiescent_untouched();
     read_activity_ += replica->read_activity();
   }
   return worked_;

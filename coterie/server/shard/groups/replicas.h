@@ -40,8 +40,8 @@ class Replicas {
 
   const All& all() const { return all_; }
   DataGroup* find(GroupId group) const;  // nullptr: there is none
-  // Both are as of the last turn. While all replicas rest, none has applied an entry for a while.
-  bool all_rest() const { return all_rest_; }
+  // Both are as of the last turn. While all replicas are quiescent, none has applied an entry for a while.
+  bool all_quiescent() const { return all_quiescent_; }
   uint64_t read_activity() const { return read_activity_; }  // summed over the replicas
   bool deletes_files() const { return files_.size() > all_.size(); }
   bool empty() const { return files_.empty(); }
@@ -58,7 +58,7 @@ class Replicas {
   const GroupHost host_;
   All all_;
   std::vector<GroupId> worked_;
-  bool all_rest_ = false;
+  bool all_quiescent_ = false;
   uint64_t read_activity_ = 0;
   std::map<GroupId, GroupFiles> files_;             // also of replicas that are being deleted
   std::map<GroupId, state::GroupRecord> followed_;  // only the lists of nodes

@@ -14,7 +14,7 @@ struct BatchLimits {
   // The most that a batch may have, unless it is a single slot.
   uint64_t keys = 16'384;
   uint64_t bytes = 16 << 20;
-  // The work of one entry in the target's log, and of one turn. A round with no more work counts as small.
+  // The work of one entry in the target's log, and of one turn. An iteration with no more work counts as small.
   size_t piece_work = 256 << 10;
   bool with_tiering = false;  // values that tiering can store do not count in BatchPlan::bytes
 };

@@ -113,7 +113,7 @@ TEST_F(ShardedChanges, ANodeThatHasNotHeardOfTheFeedSeesEveryAcknowledgedWrite) 
   EXPECT_THAT(ask_lagging_node({encoded({"dump", "f"})}), HasSubstr("news"));
   EXPECT_THAT(ask_lagging_node({encoded({"xread", "streams", "f", "c", "0", "0"})}),
               HasSubstr("news"));
-  // Through one log, without locks, with locks, and staged.
+  // Through one log, without locks, with locks, and prepared.
   EXPECT_EQ(ask_lagging_node({encoded_transaction({{"del", "b"}, length})}), "*2\r\n:0\r\n:1\r\n");
   EXPECT_EQ(ask_lagging_node({encoded_transaction({{"exists", "c"}, length})}),
             "*2\r\n:0\r\n:1\r\n");

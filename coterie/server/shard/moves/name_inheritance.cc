@@ -25,8 +25,9 @@ void NameInheritance::turn(Instant now) {
   for (const auto& [group, heir] : heirs_) {
     if (heir->transfer == nullptr) continue;
     heir->transfer->turn();
-    if (heir->transfer->round_ended()) heir->stage = Heir::Stage::served;
-    if (heir->transfer->round_ended() || !heir->transfer->error().empty()) heir->transfer.reset();
+    if (heir->transfer->iteration_ended()) heir->stage = Heir::Stage::served;
+    if (heir->transfer->iteration_ended() || !heir->transfer->error().empty())
+      heir->transfer.reset();
     is_sending_ = true;
   }
 }
@@ -80,7 +81,7 @@ void NameInheritance::serve(const state::GroupRecord& group, const state::StateD
     send_operation(groups_, group.id, state::MergeNames{}, on_reply);
   } else if (heir->stage == lacking && heir->transfer == nullptr) {
     heir->transfer = std::make_unique<NameTransfer>(groups_, group.id, piece_work_);
-    heir->transfer->begin_round(control);
+    heir->transfer->begin_iteration(control);
     is_sending_ = true;
   }
 }

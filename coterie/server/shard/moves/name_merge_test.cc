@@ -60,10 +60,10 @@ TEST_F(MergedNames, RoundsOfSmallPiecesCarryEveryReplyAndToken) {
       keep(one, name, number, reply_integer(static_cast<int64_t>(number)).view());
       one.fences.raise(name, number, UINT64_MAX);
     }
-    for (sender.begin_round(one); !sender.round_ended();)
+    for (sender.begin_iteration(one); !sender.iteration_ended();)
       ASSERT_TRUE(merge_names(other, sender.next(1 + random.below(200))));
   }
-  sender.begin_round(one);
+  sender.begin_iteration(one);
   EXPECT_TRUE(sender.next(1'000).empty()) << "nothing has changed";
   for (const auto& [name, highest] : last) {
     EXPECT_EQ(other.fences.threshold(name).token, highest);

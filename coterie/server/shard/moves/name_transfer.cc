@@ -25,31 +25,31 @@ ClusterId NameTransfer::identity_of_target() const {
   return target != nullptr ? target->identity : ClusterId();
 }
 
-void NameTransfer::begin_round(const state::StateData& source) {
+void NameTransfer::begin_iteration(const state::StateData& source) {
   if (source.shard == nullptr || !source.shard->keeps_names) return;
   has_begun_ = true;
-  sender_.begin_round(source);
+  sender_.begin_iteration(source);
 }
 
-bool NameTransfer::round_ended() const {
-  return error_.empty() && sender_.round_ended() && calls_.empty() &&
+bool NameTransfer::iteration_ended() const {
+  return error_.empty() && sender_.iteration_ended() && calls_.empty() &&
          (!has_begun_ || target_keeps_names_);
 }
 
 Instant NameTransfer::next_deadline() const {
-  if (!error_.empty() || round_ended() ||
-      calls_.size() >= (sender_.round_ended() ? 1 : name_pieces_under_way_max))
+  if (!error_.empty() || iteration_ended() ||
+      calls_.size() >= (sender_.iteration_ended() ? 1 : name_pieces_under_way_max))
     return Instant::never();
-  return sender_.round_ended() && completions_ > 0 ? progress_at_ + completion_interval
-                                                   : progress_at_;
+  return sender_.iteration_ended() && completions_ > 0 ? progress_at_ + completion_interval
+                                                       : progress_at_;
 }
 
 void NameTransfer::turn() {
   const Instant now = groups_.now().monotonic;
-  if (now >= next_deadline() && !sender_.round_ended()) {
+  if (now >= next_deadline() && !sender_.iteration_ended()) {
     if (Payload piece = sender_.next(piece_work_); !piece.empty()) send({std::move(piece)});
   }
-  if (now < next_deadline() || !sender_.round_ended()) return;
+  if (now < next_deadline() || !sender_.iteration_ended()) return;
   state::MergeNames completion{.completes = true};
   if (++completions_ <= completions_with_listeners) completion.listeners = listeners();
   send(std::move(completion));

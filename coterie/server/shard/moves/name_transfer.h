@@ -1,8 +1,8 @@
 // A NameTransfer merges the tables of ONCE and FENCE of a group that this node holds into those of another
-// group, in rounds (state/sharding/name_sender.h). Keys may go to that group after a round that began
+// group, in iterations (state/sharding/name_sender.h). Keys may go to that group after an iteration that began
 // while they were locked.
 //
-// After the first round the transfer lets the target keep names and publish (ShardState::keeps_names). For that it
+// After the first iteration the transfer lets the target keep names and publish (ShardState::keeps_names). For that it
 // waits a little until the target counts the subscribers of all nodes.
 #pragma once
 
@@ -25,15 +25,15 @@ class NameTransfer {
   NameTransfer(const NameTransfer&) = delete;
   NameTransfer& operator=(const NameTransfer&) = delete;
 
-  // Does nothing if the source keeps no names. REQUIRES: round_ended()
-  void begin_round(const state::StateData& source);
+  // Does nothing if the source keeps no names. REQUIRES: iteration_ended()
+  void begin_iteration(const state::StateData& source);
   void turn();  // call after replies, and at next_deadline()
   Instant next_deadline() const;
 
-  // False: the target was recovered meanwhile, and may have lost earlier rounds.
+  // False: the target was recovered meanwhile, and may have lost earlier iterations.
   bool has_same_target() const { return identity_ == identity_of_target(); }
-  bool round_ended() const;  // the target has received the whole round
-  uint64_t round_work() const { return sender_.round_work(); }
+  bool iteration_ended() const;  // the target has received the whole iteration
+  uint64_t iteration_work() const { return sender_.iteration_work(); }
   Instant progress_at() const { return progress_at_; }
   const std::string& error() const {
     return error_;

@@ -16,7 +16,8 @@ namespace coterie::shard {
 namespace {
 
 constexpr size_t pieces_under_way_max = 4;
-constexpr unsigned batch_rounds_max = 16;  // the round after these is the last, however large
+constexpr unsigned batch_iterations_max =
+    16;  // the iteration after these is the last, however large
 // However low the rate, the target hears of an import this often, and so does not take it for abandoned.
 constexpr Duration piece_interval_max = seconds(10);
 constexpr Duration fetched_values_look_interval = milliseconds(2);
@@ -89,13 +90,13 @@ void SlotBatch::on_begun(const GroupReply<uint64_t>& reply) {
   patience_ = std::clamp((now() - begun_at_) * 8, patience_, patience_ * 8);
   has_import_ = reply.is_ok();
   if (reply.is_ok()) {
-    begin_round();
+    begin_iteration();
   } else {
     end(reason_in_reply(reply.bytes));
   }
 }
 
-void SlotBatch::begin_round() {
+void SlotBatch::begin_iteration() {
   COTERIE_ASSERT(calls_.empty() && (attempt_ ? stage_ == Stage::catching_up : has_import_));
   const node::StateSnapshot replica = groups_.snapshot(plan_.from);
   if (replica == nullptr || replica->keys_dropped()) return end({});
@@ -103,19 +104,19 @@ void SlotBatch::begin_round() {
   // The target would find keys that are not in its slots.
   if (import_ != 0 && state::version_of(keyspace.prefix_rules()) != state::version_of(plan_.rules))
     return end({});
-  sender_.begin_round(keyspace, replica->data().has(Feature::moved_renames));
+  sender_.begin_iteration(keyspace, replica->data().has(Feature::moved_renames));
   if (import_ == 0) return commit();  // the keys stay in this group, and have only been counted
-  names_->begin_round(replica->data());
-  ++rounds_;
+  names_->begin_iteration(replica->data());
+  ++iterations_;
   stage_ = Stage::sending;
   stored_values_ = replica->data().stored_values;
   fetch_ahead();
 }
 
-// The later rounds send what has just changed, and so is mostly in memory.
+// The later iterations send what has just changed, and so is mostly in memory.
 void SlotBatch::fetch_ahead() {
   state::WantedValues next;
-  if (stored_values_ != nullptr && rounds_ == 1) sender_.want_values(piece_work_, next);
+  if (stored_values_ != nullptr && iterations_ == 1) sender_.want_values(piece_work_, next);
   next.fetch();
   wanted_ = std::move(next);
   awaits_values_ = !wanted_.are_ready();
@@ -126,8 +127,8 @@ void SlotBatch::turn() {
   if (awaits_values_ && wanted_.are_beyond_repair()) return end(damaged_value_in_batch);
   if (stage_ == Stage::locking && !paused_since_ && attempt_->holds_locks_in(plan_.from))
     paused_since_ = progress_at_ = now();
-  if (stage_ == Stage::catching_up && replica_has_lock()) begin_round();
-  // Clients wait during the last round, so it does not leave anything to a later turn that it can do now.
+  if (stage_ == Stage::catching_up && replica_has_lock()) begin_iteration();
+  // Clients wait during the last iteration, so it does not leave anything to a later turn that it can do now.
   for (size_t turns = attempt_ ? pieces_under_way_max : 1;
        turns > 0 && may_send() && send_at() <= now(); --turns)
     send_piece();
@@ -135,7 +136,7 @@ void SlotBatch::turn() {
     names_->turn();
     progress_at_ = std::max(progress_at_, names_->progress_at());
     if (!names_->error().empty()) return end(names_->error());
-    if (sender_.round_ended() && calls_.empty() && names_->round_ended()) end_round();
+    if (sender_.iteration_ended() && calls_.empty() && names_->iteration_ended()) end_iteration();
   }
   if (now() < lock_deadline()) return;
   const GroupId silent = stage_ == Stage::locking       ? attempt_->waits_for()
@@ -161,29 +162,29 @@ Instant SlotBatch::next_deadline() const {
 }
 
 bool SlotBatch::may_send() const {
-  return stage_ == Stage::sending && !sender_.round_ended() && !awaits_values_ &&
+  return stage_ == Stage::sending && !sender_.iteration_ended() && !awaits_values_ &&
          calls_.size() < pieces_under_way_max;
 }
 
-// A round that may be the last but one is not slowed, or else much would change meanwhile. What it sends
+// An iteration that may be the last but one is not slowed, or else much would change meanwhile. What it sends
 // too early delays the next batch.
 Instant SlotBatch::send_at() const {
-  if (!paced_ || attempt_ || (rounds_ > 1 && sender_.round_work() <= small_work_))
+  if (!paced_ || attempt_ || (iterations_ > 1 && sender_.iteration_work() <= small_work_))
     return progress_at_;  // not now(), which a real clock would put after the caller's
   return std::min(source_.pace.free_at(), progress_at_ + piece_interval_max);
 }
 
 void SlotBatch::send_piece() {
   const size_t work =
-      rounds_ == 1 ? static_cast<size_t>(source_.pace.piece_bytes(piece_work_)) : piece_work_;
+      iterations_ == 1 ? static_cast<size_t>(source_.pace.piece_bytes(piece_work_)) : piece_work_;
   Payload piece;
-  // A key that has been renamed or overwritten since the last round may have a cold value.
+  // A key that has been renamed or overwritten since the last iteration may have a cold value.
   if (!state::completes_without_loss(stored_values_, [&] { piece = sender_.next(work); }))
     return end(damaged_value_in_batch);
   fetch_ahead();
   progress_at_ = now();
-  if (attempt_ && rounds_ <= batch_rounds_max &&
-      sender_.round_work() > small_work_ * pieces_under_way_max) {
+  if (attempt_ && iterations_ <= batch_iterations_max &&
+      sender_.iteration_work() > small_work_ * pieces_under_way_max) {
     unlock();
     small_work_ *= 2;
   }
@@ -201,18 +202,19 @@ void SlotBatch::on_piece_taken(const GroupReply<uint64_t>& reply) {
   target_digest_ = *digest;
 }
 
-void SlotBatch::end_round() {
+void SlotBatch::end_iteration() {
   if (target_digest_ != sender_.digest())
     return end("the keys that have arrived differ from those that were sent, which is a bug");
   if (attempt_) return commit();
-  const uint64_t work = sender_.round_work() + names_->round_work();
-  if ((rounds_ > 1 && work <= small_work_) || rounds_ >= batch_rounds_max) return lock();
-  if (rounds_ > 1 && work > previous_work_ / 2) {
+  const uint64_t work = sender_.iteration_work() + names_->iteration_work();
+  if ((iterations_ > 1 && work <= small_work_) || iterations_ >= batch_iterations_max)
+    return lock();
+  if (iterations_ > 1 && work > previous_work_ / 2) {
     small_work_ *= 2;
     paced_ = false;
   }
   previous_work_ = work;
-  begin_round();
+  begin_iteration();
 }
 
 void SlotBatch::lock() {

@@ -1,14 +1,14 @@
 // A SlotBatch moves some slots from a group that this node leads to another one. Or it takes a step of a prefix
 // rule, which moves some of the keys of some slots in the same way.
 //
-// The batch sends the keys in rounds (edits/slot_sender.h) while clients go on using them. When a round has
-// become small, a transaction locks the slots, the last round is sent, and the slots change their owner.
+// The batch sends the keys in iterations (edits/slot_sender.h) while clients go on using them. When an iteration has
+// become small, a transaction locks the slots, the last iteration is sent, and the slots change their owner.
 // The control group is the home of that transaction, because it is the one group that is never dropped.
-// Each round also sends the records of ONCE and FENCE (name_transfer.h).
+// Each iteration also sends the records of ONCE and FENCE (name_transfer.h).
 //
-// Clients of the slots wait from the lock to the end. If the last round turns out to be large after all,
-// as it does after FLUSHALL, the lock is released and the rounds go on. What counts as small doubles
-// whenever the rounds do not shrink, so the batch ends under any load.
+// Clients of the slots wait from the lock to the end. If the last iteration turns out to be large after all,
+// as it does after FLUSHALL, the lock is released and the iterations go on. What counts as small doubles
+// whenever the iterations do not shrink, so the batch ends under any load.
 #pragma once
 
 #include <cstdint>
@@ -56,7 +56,7 @@ class SlotBatch {
   const std::string& error() const { return error_; }
   uint64_t keys() const { return sender_.keys(); }
   uint64_t sent_bytes() const { return sent_bytes_; }
-  unsigned rounds() const { return rounds_; }
+  unsigned rounds() const { return iterations_; }
   Duration longest_pause() const { return longest_pause_; }
 
  private:
@@ -66,13 +66,13 @@ class SlotBatch {
                   void (SlotBatch::*answered)(const GroupReply<uint64_t>&));
   void begin_import();
   void on_begun(const GroupReply<uint64_t>& reply);
-  void begin_round();
+  void begin_iteration();
   void fetch_ahead();
   bool may_send() const;
   Instant send_at() const;
   void send_piece();
   void on_piece_taken(const GroupReply<uint64_t>& reply);
-  void end_round();
+  void end_iteration();
   void lock();
   Instant lock_deadline() const;
   void on_locked(const Attempt::LockResult& result);
@@ -102,7 +102,7 @@ class SlotBatch {
   std::unique_ptr<NameTransfer> names_;  // until the batch has ended
   uint64_t sequence_ = 0;
   uint64_t target_digest_;
-  unsigned rounds_ = 0;
+  unsigned iterations_ = 0;
   uint64_t small_work_;
   uint64_t previous_work_ = 0;
   bool paced_ = true;

@@ -2,7 +2,7 @@
 // works on the leader of the control group while a record of the map asks for a repair.
 //
 // A repair is an ordinary transaction. It locks all slots of the groups, and so waits until the resolvers
-// have settled every earlier transaction there. The answers say which slots each group owns. The steps
+// have finished every earlier transaction there. The answers say which slots each group owns. The steps
 // carry out the plan (repair_plan.h), and then the requests are taken off the map. A repair is safe to repeat.
 #pragma once
 

@@ -57,14 +57,14 @@ TEST_F(Controlled, AnEmptiedGroupIsDroppedOnlyWithoutTransactions) {
   ASSERT_NE(map().find(leaving), nullptr);
   cluster_.hand_over(state::SlotRanges(map().find(leaving)->slots), GroupId(2));
   {
-    Attempt attempt(cluster_.node().lanes->coordinator(), leaving, seconds(1));
+    Attempt attempt(cluster_.node().queues->coordinator(), leaving, seconds(1));
     ASSERT_EQ(lock_all(attempt, leaving), state::Locked::Outcome::granted);
     run_for(seconds(5));
     EXPECT_NE(map().find(leaving), nullptr);
   }
   run_for(seconds(5));
   EXPECT_EQ(map().find(leaving), nullptr);
-  Attempt late(cluster_.node().lanes->coordinator(), leaving, seconds(1));
+  Attempt late(cluster_.node().queues->coordinator(), leaving, seconds(1));
   EXPECT_EQ(lock_all(late, leaving), state::Locked::Outcome::moved);
 }
 

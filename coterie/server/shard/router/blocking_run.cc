@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/server/shard/rehearsal/reply_parts.h"
-#include "coterie/server/shard/rehearsal/split_commands.h"
 #include "coterie/server/shard/router/lock_plan.h"
 #include "coterie/server/shard/router/read_driver.h"
-#include "coterie/server/shard/router/rehearsed_read.h"
+#include "coterie/server/shard/router/speculative_read.h"
+#include "coterie/server/shard/speculation/reply_parts.h"
+#include "coterie/server/shard/speculation/split_commands.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/state.h"
@@ -77,7 +77,7 @@ void BlockingRun::begin_try() {
   if (next_ == Next::look && request_.pops() && !routing_.is_tracked(plan_.tickets) &&
       seems_empty()) {
     try_ = std::make_unique<ReadDriver>(routing_, plan_, std::move(listener),
-                                        std::in_place_type<RehearsedRead>);
+                                        std::in_place_type<SpeculativeRead>);
   } else {
     next_ = Next::take;
     const Request* const only = &request_;

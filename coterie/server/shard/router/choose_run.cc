@@ -7,9 +7,9 @@
 #include "coterie/server/shard/router/blocking_run.h"
 #include "coterie/server/shard/router/parallel_commit.h"
 #include "coterie/server/shard/router/read_driver.h"
-#include "coterie/server/shard/router/rehearsed_read.h"
 #include "coterie/server/shard/router/seal_run.h"
 #include "coterie/server/shard/router/search_read.h"
+#include "coterie/server/shard/router/speculative_read.h"
 #include "coterie/server/shard/router/split_read.h"
 #include "coterie/server/shard/router/two_phase_commit.h"
 #include "coterie/server/shard/router/write_combiner.h"
@@ -28,7 +28,7 @@ std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner,
   if (std::ranges::all_of(requests, &Request::reads_without_locks)) {
     if (first.command->split == state::Split::findings) return read(std::in_place_type<SearchRead>);
     if (SplitRead::can_carry(first, routing)) return read(std::in_place_type<SplitRead>);
-    return read(std::in_place_type<RehearsedRead>);
+    return read(std::in_place_type<SpeculativeRead>);
   }
   if (first.blocks())
     return std::make_unique<BlockingRun>(routing, combiner, first, std::move(plan),
@@ -43,11 +43,11 @@ std::unique_ptr<Run> choose_write(Routing& routing, std::span<const Request* con
          (requests[joined]->is_plain || requests[joined]->may_be_batched()))
     ++joined;
   if (routing.coordinator.catalog() != 0) {
-    // A rehearsal takes twice as many commits, but may carry more than twice as many requests.
-    if (StagePlan stages(routing, requests);
-        stages.requests() > 0 && 2 * stages.requests() >= joined)
+    // A speculation takes twice as many commits, but may carry more than twice as many requests.
+    if (PreparePlan prepares(routing, requests);
+        prepares.requests() > 0 && 2 * prepares.requests() >= joined)
       return std::make_unique<ParallelCommit>(routing, plan, std::move(listener),
-                                              std::move(stages));
+                                              std::move(prepares));
   }
   plan.requests.resize(std::max<size_t>(joined, 1));
   plan.tickets.resize(plan.requests.size());

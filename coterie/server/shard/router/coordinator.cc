@@ -60,7 +60,7 @@ state::TransactionId Coordinator::begin() {
 
 bool Coordinator::is_running(const state::TransactionId& id) const {
   return id.node == groups_.self() && id.run == run_ &&
-         (running_.contains(id.number) || settlements_.is_open(id));
+         (running_.contains(id.number) || pending_commits_.is_open(id));
 }
 
 uint64_t Coordinator::catalog() const {
@@ -131,12 +131,12 @@ void Coordinator::send_queued_catalogs() {
   }
 }
 
-uint64_t Coordinator::next_rank(GroupId group) {
-  constexpr uint64_t ranks_of_ms = 4'096;
+uint64_t Coordinator::next_timestamp(GroupId group) {
+  constexpr uint64_t timestamps_of_ms = 4'096;
   const Duration way = groups_.round_trip_to(groups_.leader(group)) / 2;
   const auto arrival_ms =
       static_cast<uint64_t>(std::max<int64_t>(groups_.now().wall.ms + way.ms(), 0));
-  return rank_ = std::max(rank_ + 1, arrival_ms * ranks_of_ms);
+  return timestamp_ = std::max(timestamp_ + 1, arrival_ms * timestamps_of_ms);
 }
 
 // A home that this node leads saves two hops. The control group has the lowest number, and is the last
@@ -158,7 +158,7 @@ void Coordinator::await_earlier_writes(std::span<const GroupId> groups, Instant 
 
 void Coordinator::turn(Instant now) {
   send_queued_catalogs();
-  settlements_.turn(now);
+  pending_commits_.turn(now);
   earlier_writes_.turn(now);
 }
 
@@ -203,7 +203,7 @@ void Attempt::lock(std::map<GroupId, state::Lock> locks, Waiting waiting,
   waiting_ = waiting;
   locked_ = std::move(done);
   result_ = {};
-  rank_ = waiting == Waiting::by_rank ? coordinator_.next_rank(home_) : 0;
+  timestamp_ = waiting == Waiting::by_timestamp ? coordinator_.next_timestamp(home_) : 0;
   if (waiting == Waiting::in_order && !COTERIE_MUTANT("shard-locks-wait-in-any-order"))
     return ask(locks_.begin()->first);
   for (const auto& [group, lock] : locks_) ask(group);
@@ -217,13 +217,13 @@ void Attempt::ask(GroupId group) {
   lock.is_home = group == home_;
   lock.extends = participants_[group] > 0;
   lock.waits = waiting_ != Waiting::never;
-  lock.rank = rank_;
+  lock.timestamp = timestamp_;
   lock.patience_ms = static_cast<uint32_t>(patience_.ns / 1'000'000);
   lock.catalog = coordinator_.catalog();
   asked_.insert(group);
   locks_slots_ |= lock.all || !lock.slots.empty();
   has_waited_ |= waiting_ == Waiting::in_order;
-  coordinator_.settlements_.send(group);
+  coordinator_.pending_commits_.send(group);
   lock.told = told_before_;
   send_operation(groups_, group, lock, [this, alive = alive_, group](const Response& reply) {
     if (*alive) on_locked(group, GroupReply<state::Locked>(reply));
@@ -268,8 +268,8 @@ void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
     result_.outcome = locked ? locked->outcome : LockOutcome::aborted;
     result_.refused_by = group;
     result_.failure = reply.failure;
-    if (locked) result_.barrier = {locked->rank, locked->holder};
-    coordinator_.learn_rank(result_.barrier.rank);
+    if (locked) result_.barrier = {locked->timestamp, locked->holder};
+    coordinator_.learn_timestamp(result_.barrier.timestamp);
     // A request that waited when its session was closed has merely lost its place.
     if (!locked && reply.failure != Failure::withdrawn)
       result_.error = static_cast<const Reply&>(reply.bytes);
@@ -326,12 +326,12 @@ void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
   const auto is_hidden = [&](const state::Part& part) {
     return part.steps.empty() || (answers_early_ && !locks_slots_ && is_hidden_by_locks(part));
   };
-  Settlements& settlements = coordinator_.settlements_;
+  PendingCommits& pending_commits = coordinator_.pending_commits_;
   if (std::ranges::all_of(others_, is_hidden)) {
-    settlements.finish(id_, home_, std::move(others_), has_waited_ || locks_slots_);
+    pending_commits.finish(id_, home_, std::move(others_), has_waited_ || locks_slots_);
     return end_commit(Fate::committed, {});
   }
-  settlements.finish(
+  pending_commits.finish(
       id_, home_, std::move(others_), true,
       [this, alive = alive_] {
         if (*alive) end_commit(Fate::committed, {});

@@ -15,7 +15,7 @@
 #include "coterie/server/shard/groups/groups.h"
 #include "coterie/server/shard/router/earlier_writes.h"
 #include "coterie/server/shard/router/group_reply.h"
-#include "coterie/server/shard/router/settlements.h"
+#include "coterie/server/shard/router/pending_commits.h"
 #include "coterie/server/state/sharding/lock_table.h"
 #include "coterie/server/state/sharding/operations.h"
 
@@ -34,10 +34,10 @@ class Coordinator {
  public:
   // `run` and `linger`: as in RouterOptions. `groups` outlives it.
   Coordinator(Groups& groups, uint64_t run, Duration linger = {})
-      : groups_(groups), run_(run), settlements_(groups, linger), earlier_writes_(groups) {}
+      : groups_(groups), run_(run), pending_commits_(groups, linger), earlier_writes_(groups) {}
   void set_run(uint64_t run) { run_ = run; }  // before the first transaction
 
-  // An attempt is running between these two, and while its settlement is open.
+  // An attempt is running between these two, and while its commit phase is open.
   state::TransactionId begin();
   void end(const state::TransactionId& id) { running_.erase(id.number); }
   bool is_running(const state::TransactionId& id) const;
@@ -48,24 +48,24 @@ class Coordinator {
   void send_catalog(GroupId group, Done done);
   uint64_t epoch_of(GroupId group) { return epochs_[group]; }
   void learn_epoch(GroupId group, uint64_t epoch) { epochs_[group] = epoch; }
-  // For state::Stage and Lock. Ranks follow the time at which the request should reach `group`, so a
+  // For state::Prepare and Lock. Timestamps follow the time at which the request should reach `group`, so a
   // transaction usually may wait for those that have come there before it.
-  uint64_t next_rank(GroupId group);
-  void learn_rank(uint64_t rank) { rank_ = std::max(rank_, rank); }
+  uint64_t next_timestamp(GroupId group);
+  void learn_timestamp(uint64_t timestamp) { timestamp_ = std::max(timestamp_, timestamp); }
   // The latest time that a client of this node was told. Requests carry it to the other groups.
   const state::ToldTime& told_time() const { return told_; }
   void learn_told_time(const state::ToldTime& told);
   // One of these groups. REQUIRES: there is one
   GroupId choose_home(const std::map<GroupId, state::Lock>& locks) const;
 
-  Settlements& settlements() { return settlements_; }
+  PendingCommits& pending_commits() { return pending_commits_; }
   // Due before a request goes to the group, which could otherwise meet a lock that lingers.
-  void flush(GroupId group) { settlements_.flush(group); }
+  void flush(GroupId group) { pending_commits_.flush(group); }
   // As EarlierWrites::await.
   void await_earlier_writes(std::span<const GroupId> groups, Instant deadline, Done done);
   void turn(Instant now);
   Instant next_deadline() const {
-    return std::min(settlements_.next_deadline(), earlier_writes_.next_deadline());
+    return std::min(pending_commits_.next_deadline(), earlier_writes_.next_deadline());
   }
   // The node is ending: attempts that are destroyed from now on do not call the groups.
   void close() { closed_ = true; }
@@ -83,9 +83,9 @@ class Coordinator {
   bool closed_ = false;
   std::set<uint64_t> running_;
   std::map<GroupId, uint64_t> epochs_;
-  uint64_t rank_ = 0;
+  uint64_t timestamp_ = 0;
   state::ToldTime told_;
-  Settlements settlements_;
+  PendingCommits pending_commits_;
   EarlierWrites earlier_writes_;
   // Those who wait for a catalog on its way, by group and version.
   std::map<std::pair<GroupId, uint64_t>, std::vector<Done>> catalogs_;
@@ -96,9 +96,9 @@ class Coordinator {
 
 // How an attempt waits for locks that others hold. No mix of these ways can deadlock.
 enum class Waiting : uint8_t {
-  never,     // all groups are asked at once, and may answer `busy`
-  by_rank,   // likewise, but each waits for earlier attempts (state::LockTable::barrier)
-  in_order,  // one group after the other, ascending; each waits for anyone
+  never,         // all groups are asked at once, and may answer `busy`
+  by_timestamp,  // likewise, but each waits for earlier attempts (state::LockTable::barrier)
+  in_order,      // one group after the other, ascending; each waits for anyone
 };
 
 // Destroying it before commit() aborts the transaction. Destroying it later leaves the rest to the
@@ -118,7 +118,8 @@ class Attempt {
     Reply error = {};  // not empty: that group could not be reached
     Failure failure = Failure::none;
     std::map<GroupId, state::Locked> granted = {};
-    state::LockTable::Barrier barrier = {};  // if it has waited by rank, and a group was busy
+    state::LockTable::Barrier barrier =
+        {};  // if it has waited by timestamp priority, and a group was busy
   };
   // Of each Lock it fills in the fields up to `catalog`, except `patience_ms`.
   // REQUIRES: the first call includes the home, and only the first call waits
@@ -142,7 +143,7 @@ class Attempt {
   const state::TransactionId& id() const { return id_; }
   Failure failure() const { return failure_; }  // of the error that commit() has given
   bool holds_locks_in(GroupId group) const { return locks_in(group) > 0; }
-  uint32_t locks_in(GroupId group) const;  // for Rehearse::locks
+  uint32_t locks_in(GroupId group) const;  // for Speculate::locks
   // The highest that any group has reported.
   int64_t time_ms() const { return time_ms_; }
   int64_t told_us() const { return told_us_; }
@@ -175,7 +176,7 @@ class Attempt {
   std::set<GroupId> asked_;               // whose answers are missing
   std::map<GroupId, state::Lock> locks_;  // that are not answered yet
   Waiting waiting_ = Waiting::never;
-  uint64_t rank_ = 0;  // while it waits by rank
+  uint64_t timestamp_ = 0;  // while it waits by timestamp priority
   LockResult result_;
   std::function<void(LockResult)> locked_;
   int64_t time_ms_ = 0;

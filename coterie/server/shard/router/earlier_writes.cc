@@ -17,11 +17,12 @@ void EarlierWrites::await(std::span<const GroupId> asked, Instant deadline, Done
 }
 
 void EarlierWrites::ask(Question question) {
-  const Payload bytes = state::encode(state::Rehearse{.id = {}, .lists_outboxes = true});
+  const Payload bytes = state::encode(state::Speculate{.id = {}, .lists_outboxes = true});
   const std::string_view argument = bytes.view();
   const GroupId group = question.group;
   groups_.read(
-      group, {.command = state::command_by_number(state::number::rehearse), .args = {&argument, 1}},
+      group,
+      {.command = state::command_by_number(state::number::speculate), .args = {&argument, 1}},
       [this, asked = std::move(question)](const Response& reply) { on_answer(asked, reply); });
 }
 
@@ -30,10 +31,10 @@ void EarlierWrites::on_answer(Question question, const Response& reply) {
   Wait& wait = *question.wait;
   if (!wait.done) return;
   const auto end = [&](Reply outcome) { std::exchange(wait.done, nullptr)(std::move(outcome)); };
-  const GroupReply<state::Rehearsed> got(reply);
+  const GroupReply<state::Speculated> got(reply);
   if (is_error(reply) && got.failure != Failure::withdrawn)
     return end(not_executed_because_of(reply));
-  const state::Rehearsed answer = got.answer.value_or(state::Rehearsed());
+  const state::Speculated answer = got.answer.value_or(state::Speculated());
   const uint64_t arrival = question.clock.value_or(answer.clock);
   if (answer.oldest_lock == 0 || answer.oldest_lock > arrival) {
     if (--wait.missing == 0) end(reply_ok());

@@ -12,7 +12,7 @@
 namespace coterie::shard {
 
 namespace {
-// Between the rounds of the leader: after one that has found entries, and after one that has not.
+// Between the fan-outs of the leader: after one that has found entries, and after one that has not.
 constexpr Duration busy_feed_interval = milliseconds(10), idle_feed_interval = milliseconds(50);
 }  // namespace
 
@@ -49,19 +49,19 @@ void FeedCollector::ask_groups() {
   error_ = {};
   asked_ = routing_.founded_groups();
   missing_ = asked_.size();
-  const Payload question = state::encode(state::Rehearse{.id = {}, .lists_outboxes = true});
+  const Payload question = state::encode(state::Speculate{.id = {}, .lists_outboxes = true});
   const std::string_view argument = question.view();
   for (const GroupId group : asked_) {
     routing_.groups.read(
         group,
-        {.command = state::command_by_number(state::number::rehearse), .args = {&argument, 1}},
+        {.command = state::command_by_number(state::number::speculate), .args = {&argument, 1}},
         [this](const Response& reply) { on_answer(reply); });
   }
 }
 
 // A group that has no catalog yet refuses the question, and has no entries either.
 void FeedCollector::on_answer(const Response& reply) {
-  const GroupReply<state::Rehearsed> got(reply);
+  const GroupReply<state::Speculated> got(reply);
   if (got.failure != Failure::none) error_ = not_executed_because_of(got.failure, reply);
   if (const auto& answer = got.answer) {
     for (const state::WaitingEntries& one : answer->outboxes) {
@@ -96,10 +96,10 @@ void FeedCollector::begin_collections() {
     collections_[entries.feed] =
         std::make_unique<TwoPhaseCommit>(routing_, std::move(plan), Run::Listener{done, [] {}});
   }
-  if (collections_.empty()) end_round();
+  if (collections_.empty()) end_fanout();
 }
 
-void FeedCollector::end_round() {
+void FeedCollector::end_fanout() {
   asked_.clear();
   look_at_ = routing_.groups.now().monotonic +
              (has_found_entries_ && error_.empty() ? busy_feed_interval : idle_feed_interval);

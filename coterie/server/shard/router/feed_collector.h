@@ -28,11 +28,11 @@ class FeedCollector {
   void ask_groups();
   void on_answer(const Response& reply);
   void begin_collections();
-  void end_round();
+  void end_fanout();
 
   Routing& routing_;
-  std::vector<Done> served_, next_;  // by this round, and by the next
-  std::vector<GroupId> asked_;       // empty: no round is under way
+  std::vector<Done> served_, next_;  // by this fan-out, and by the next
+  std::vector<GroupId> asked_;       // empty: no fan-out is under way
   size_t missing_ = 0;
   std::map<state::FeedName, state::WaitingEntries> waiting_;  // in all groups, and not begun yet
   bool has_found_entries_ = false;

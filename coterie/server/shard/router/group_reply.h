@@ -12,7 +12,7 @@
 #include "coterie/server/shard/groups/groups.h"
 #include "coterie/server/state/read_part.h"
 #include "coterie/server/state/sharding/operations.h"
-#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 #include "coterie/server/state/text/replies.h"
 
 namespace coterie::shard {

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
+#include "coterie/server/shard/speculation/transaction_speculation.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -16,9 +16,9 @@ namespace coterie::shard {
 
 namespace {
 // All groups are locked after so many attempts that have met a lock on a key that they found on their way,
-// or after so many rounds of one attempt.
-constexpr unsigned widenings_max = 3, lock_rounds_max = 16;
-// It waits in order after so many attempts that have met a higher rank, or a transaction without one.
+// or after so many fan-outs of one attempt.
+constexpr unsigned widenings_max = 3, lock_fanouts_max = 16;
+// It waits in order after so many attempts that have met a later timestamp, or a transaction without one.
 constexpr unsigned outranked_max = 6, barred_max = 32;
 }  // namespace
 
@@ -67,12 +67,12 @@ LockPlan::Locks LockPlan::first_locks() {
   known_.names = records_;
   std::erase_if(names_, state::is_lock_name_of_wrapper);
   with_control_ |= !names_.empty();
-  round_ = 0;
+  fanout_ = 0;
   return locks_for(keys_);
 }
 
 LockPlan::Locks LockPlan::locks_for(const std::set<std::string>& keys) {
-  const bool first = ++round_ == 1;
+  const bool first = ++fanout_ == 1;
   Locks locks;
   for (const std::string& key : keys) locks[routing_.owner_of_key(key)].keys.push_back(key);
   if (with_control_ && !known_.has_control) locks[state::control_group].names = names_;
@@ -120,14 +120,14 @@ void LockPlan::lock_all_groups(Locks& locks) const {
 }
 
 Waiting LockPlan::waiting() const {
-  if (round_ > 1) return Waiting::never;
+  if (fanout_ > 1) return Waiting::never;
   if (queues_) return Waiting::in_order;
-  return with_all_groups_ ? Waiting::never : Waiting::by_rank;
+  return with_all_groups_ ? Waiting::never : Waiting::by_timestamp;
 }
 
-// Whoever waits in order bars those with ranks. If they all joined it, they would never get back to ranks.
+// Whoever waits in order bars those with timestamps. If they all joined it, they would never get back to timestamps.
 bool LockPlan::may_try_again(const state::LockTable::Barrier& barrier) {
-  if (barrier.rank != 0) return ++outranked_ < outranked_max;
+  if (barrier.timestamp != 0) return ++refusals_by_timestamp_ < outranked_max;
   return unranked_.meets(barrier.holder) && unranked_.tries() < barred_max;
 }
 
@@ -141,7 +141,7 @@ GroupId LockPlan::home_for(const Locks& locks) const {
 
 // The control group has granted a lock, so this node's map is up to date.
 bool LockPlan::has_missed_a_group(const Attempt::LockResult& result) const {
-  return with_all_groups_ && round_ == 1 &&
+  return with_all_groups_ && fanout_ == 1 &&
          std::ranges::any_of(routing_.founded_groups(), [&](GroupId group) {
            return !result.granted.contains(group) && !retired_.contains(group);
          });
@@ -174,11 +174,11 @@ std::optional<WriteStep> LockPlan::judge(const Attempt::LockResult& result) {
   }
   if (result.outcome == moved || (result.outcome == granted && with_all_ && !owns_all_slots()))
     return WriteStep{Retry{Retry::Cause::moved_slots}, refuser};
-  if (result.outcome == busy && round_ > 1 && ++widenings_ >= widenings_max &&
+  if (result.outcome == busy && fanout_ > 1 && ++widenings_ >= widenings_max &&
       !std::exchange(with_all_, true))
     ++routing_.counters.escalations;
   if (result.outcome == busy)
-    queues_ = waiting() != Waiting::by_rank || !may_try_again(result.barrier);
+    queues_ = waiting() != Waiting::by_timestamp || !may_try_again(result.barrier);
   if (result.outcome == aborted) return WriteStep{Retry{Retry::Cause::suspicion}, refuser};
   if (result.outcome != granted || has_missed_a_group(result)) return WriteStep{Retry{}, refuser};
   // With all slots locked, no group checks which keys it is asked for.
@@ -186,7 +186,7 @@ std::optional<WriteStep> LockPlan::judge(const Attempt::LockResult& result) {
       (with_all_ && prefix_rules > routing_.prefix_rules_version() + 1) ||
       feeds_version > routing_.control().shard->feeds_version)
     return WriteStep{write_step::AwaitGroup{state::control_group}};
-  // The lane has the feed collected first, or prepares the scripts again.
+  // The connection queue has the feed collected first, or prepares the scripts again.
   if (routing_.names_new_feed(plan_.requests, plan_.feeds_version) ||
       plan_.script_flushes < routing_.script_flushes())
     return WriteStep{plan_.requests.size() > 1 ? Run::Outcome::one_by_one()
@@ -194,18 +194,18 @@ std::optional<WriteStep> LockPlan::judge(const Attempt::LockResult& result) {
   return std::nullopt;
 }
 
-bool LockPlan::lacks_locks_for(const Rehearsed& missing) const {
+bool LockPlan::lacks_locks_for(const Speculated& missing) const {
   return missing.needs_all || missing.needs_control ||
          (!has_all_keys() && !missing.unknown_keys.empty());
 }
 
-WriteStep LockPlan::widen(const Rehearsed& missing) {
-  COTERIE_ASSERT(round_ > 0 && lacks_locks_for(missing));
+WriteStep LockPlan::widen(const Speculated& missing) {
+  COTERIE_ASSERT(fanout_ > 0 && lacks_locks_for(missing));
   const std::set<std::string> none;
   const std::set<std::string>& keys = has_all_keys() ? none : missing.unknown_keys;
   with_control_ |= missing.needs_control;
   keys_.insert(keys.begin(), keys.end());
-  if (!with_all_ && (missing.needs_all || round_ >= lock_rounds_max)) {
+  if (!with_all_ && (missing.needs_all || fanout_ >= lock_fanouts_max)) {
     if (plan_.requests.size() > 1) return {Run::Outcome::one_by_one()};
     with_all_ = queues_ = true;
     ++routing_.counters.escalations;

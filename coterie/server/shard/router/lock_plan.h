@@ -1,6 +1,6 @@
 // What a transaction locks, which grows from one attempt to the next.
 //
-// The first attempts ask for all locks at once, and wait by rank. If they keep being refused, the later ones
+// The first attempts ask for all locks at once, and wait by timestamp priority. If they keep being refused, the later ones
 // wait in order, for all the keys that are known by then. One that keeps finding further keys ends by locking
 // all groups.
 #pragma once
@@ -27,19 +27,19 @@ class LockPlan {
   // outlive it.
   LockPlan(Routing& routing, Run::Plan& plan, Knowledge& knowledge);
 
-  // Each begins a round. REQUIRES of the first: the knowledge is that of a new attempt
+  // Each begins a fan-out. REQUIRES of the first: the knowledge is that of a new attempt
   Locks first_locks();
   Locks further_locks(const std::set<std::string>& keys) { return locks_for(keys); }
   GroupId home_for(const Locks& locks) const;
   // None: all are granted, and this node's catalog and map are recent enough.
   std::optional<WriteStep> judge(const Attempt::LockResult& result);
-  bool lacks_locks_for(const Rehearsed& missing) const;
-  WriteStep widen(const Rehearsed& missing);  // REQUIRES: lacks_locks_for(missing)
+  bool lacks_locks_for(const Speculated& missing) const;
+  WriteStep widen(const Speculated& missing);  // REQUIRES: lacks_locks_for(missing)
 
   bool has_too_many_keys() const { return has_too_many_keys_; }  // then it is of no use
-  unsigned round() const { return round_; }                      // of the attempt, from 1
+  unsigned fanout() const { return fanout_; }                    // of the attempt, from 1
   const std::vector<std::string>& asked(GroupId group) const { return asked_.at(group); }
-  Waiting waiting() const;  // in this round
+  Waiting waiting() const;  // in this fan-out
   bool has_to_queue() const { return queues_; }
   void queue_from_now_on() { queues_ = true; }
   bool with_control() const { return with_control_; }
@@ -68,9 +68,9 @@ class LockPlan {
   bool with_all_groups_ = false;  // also those without slots, unless they have retired
   bool has_too_many_keys_ = false;
   std::set<GroupId> retired_;
-  unsigned widenings_ = 0, round_ = 0, outranked_ = 0;
+  unsigned widenings_ = 0, fanout_ = 0, refusals_by_timestamp_ = 0;
   LockWait unranked_;
-  std::map<GroupId, std::vector<std::string>> asked_;  // the keys of this round
+  std::map<GroupId, std::vector<std::string>> asked_;  // the keys of this fan-out
 };
 
 // The encoding of the same request with other arguments.

@@ -7,7 +7,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/server/node/messages/disks_full.h"
-#include "coterie/server/shard/rehearsal/reply_parts.h"
+#include "coterie/server/shard/speculation/reply_parts.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/scripting/function_stats.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -16,9 +16,9 @@ namespace coterie::shard {
 
 namespace {
 
-constexpr unsigned timed_rounds_max = 3;         // see choose_time()
+constexpr unsigned timed_fanouts_max = 3;        // see choose_time()
 constexpr uint64_t tried_bytes_max = 16u << 20;  // of the replies that are kept for a later pass
-constexpr Duration time_lead_max = milliseconds(250), rehearsal_time_max = seconds(120);
+constexpr Duration time_lead_max = milliseconds(250), speculation_time_max = seconds(120);
 
 Run::Outcome too_large_outcome(std::string_view verb, uint64_t bytes_max) {
   const Reply error = reply_error(
@@ -36,16 +36,16 @@ Run::Outcome too_many_keys(const Routing& routing) {
 }
 
 LockPlan::Locks LockedWork::begin_attempt() {
-  COTERIE_ASSERT(!rehearsal_);
+  COTERIE_ASSERT(!speculation_);
   KnownBudget budget = known_.budget.for_next_attempt();
   known_ = {};
   known_.budget = std::move(budget);
   known_.whole_groups.clear();
   known_.has_control = false;
-  known_.owners_keep_dry_runs = true;
+  known_.owners_keep_speculations = true;
   collection_ = {};
   memory_errors_.clear();
-  guards_ = state::GuardVerdict::holds;
+  guards_ = state::GuardOutcome::holds;
   result_ = {};
   return locks_.first_locks();
 }
@@ -57,9 +57,9 @@ WriteStep LockedWork::take_locks(const Attempt::LockResult& result, Attempt& att
   learn(result, attempt);
   if (plan_.collects || must_collect_more()) return {write_step::Commit{}};
   const auto request = state::CommandView::trusted(plan_.requests[0].view());
-  if (guards_ == state::GuardVerdict::fails) {
+  if (guards_ == state::GuardOutcome::fails) {
     result_.replies = {null_array()};
-  } else if (guards_ == state::GuardVerdict::in_doubt) {
+  } else if (guards_ == state::GuardOutcome::in_doubt) {
     result_.replies = {reply_error(state::guard_in_doubt_error)};
   } else if (request.command() == state::number::revisions) {
     std::vector<std::string_view> watched;
@@ -70,7 +70,7 @@ WriteStep LockedWork::take_locks(const Attempt::LockResult& result, Attempt& att
       reply.integer(static_cast<int64_t>(seen(std::string(key))));
     result_.replies = {reply.take()};
   } else {
-    return rehearse(queries);
+    return speculate(queries);
   }
   return {write_step::Commit{}};
 }
@@ -85,27 +85,27 @@ std::optional<WriteStep> LockedWork::take_offers(const Attempt::LockResult& resu
       return WriteStep{Run::Outcome::one_by_one(Failure::out_of_memory, error), group};
     }
     if (offer->outcome != state::BudgetOffer::Outcome::granted)
-      return WriteStep{write_step::RaiseBudget{{.survey = true}}, group};
+      return WriteStep{write_step::RaiseBudget{{.usage_poll = true}}, group};
     known_.budget.take(group, *offer);
   }
   return std::nullopt;
 }
 
 void LockedWork::learn(const Attempt::LockResult& result, Attempt& attempt) {
-  COTERIE_ASSERT(rehearsal_.has_value() == (locks_.round() > 1));
+  COTERIE_ASSERT(speculation_.has_value() == (locks_.fanout() > 1));
   const std::pair rules(routing_.coordinator.catalog(), routing_.control().shard->feeds_version);
-  if (locks_.round() == 1) {
+  if (locks_.fanout() == 1) {
     locked_since_ = routing_.groups.now().monotonic;
-    rehearsal_.emplace(routing_.parked_fibers, known_, plan_.requests,
-                       routing_.reporting(routing_.is_tracked(plan_.tickets)));
+    speculation_.emplace(routing_.parked_fibers, known_, plan_.requests,
+                         routing_.reporting(routing_.is_tracked(plan_.tickets)));
   }
-  if (std::exchange(rules_, rules) != rules) rehearsal_->abandon();
+  if (std::exchange(rules_, rules) != rules) speculation_->abandon();
   for (const auto& [group, locked] : result.granted) {
     known_.names.learn(group, locked);
     if (locked.guards_in_doubt) {
-      guards_ = std::max(guards_, state::GuardVerdict::in_doubt);
+      guards_ = std::max(guards_, state::GuardOutcome::in_doubt);
     } else if (!locked.guards_hold) {
-      guards_ = state::GuardVerdict::fails;
+      guards_ = state::GuardOutcome::fails;
     }
     if (!locked.no_room.empty()) memory_errors_[group] = locked.no_room;
     const std::vector<std::string>& asked = locks_.asked(group);
@@ -116,7 +116,7 @@ void LockedWork::learn(const Attempt::LockResult& result, Attempt& attempt) {
   }
   choose_time(attempt);
   known_.has_control = locks_.with_control();
-  if (locks_.with_all_groups() && locks_.round() == 1) {
+  if (locks_.with_all_groups() && locks_.fanout() == 1) {
     known_.all_groups.clear();
     for (const auto& [group, locked] : result.granted) known_.all_groups.push_back(group);
     const auto until = plan_.collects ? std::optional(plan_.collects->clock) : std::nullopt;
@@ -127,65 +127,65 @@ void LockedWork::learn(const Attempt::LockResult& result, Attempt& attempt) {
 }
 
 // A transaction sees all its keys at one time, which no lock may be later than. A script that names a key
-// after the time would then find another key in every round. So after a few rounds the time is set a
+// after the time would then find another key in every fan-out. So after a few fan-outs the time is set a
 // little ahead, and the commit waits until it has come.
 void LockedWork::choose_time(Attempt& attempt) {
   // Each request may take a microsecond, and they all have to lie in one millisecond.
   attempt.raise_time((attempt.told_us() + std::ssize(plan_.requests)) / 1'000);
   const bool is_told = attempt.told_us() >= state::next_time_us(known_.time_ms, known_.told_us);
   const int64_t behind_ms = std::max<int64_t>(attempt.time_ms() - known_.time_ms, is_told ? 1 : 0);
-  const bool is_early = locks_.round() <= timed_rounds_max;
-  if (locks_.round() == 1 || behind_ms > 0) {
+  const bool is_early = locks_.fanout() <= timed_fanouts_max;
+  if (locks_.fanout() == 1 || behind_ms > 0) {
     const Duration lead = std::min(milliseconds(is_early ? 0 : 2 * behind_ms), time_lead_max);
     known_.time_ms = attempt.time_ms() + lead.ms();
     known_.told_us = attempt.told_us();
     attempt.raise_time(known_.time_ms);
     commit_at_ = routing_.groups.now().monotonic + lead;
-    known_.forget_dry_runs();
-    rehearsal_->note_later_time();
+    known_.forget_owner_speculations();
+    speculation_->note_later_time();
   }
   if (known_.tried.empty() && is_early) known_.revision = attempt.revision();
 }
 
-WriteStep LockedWork::rehearse(OwnerQueries& queries) {
-  COTERIE_ASSERT(rehearsal_.has_value());
+WriteStep LockedWork::speculate(OwnerQueries& queries) {
+  COTERIE_ASSERT(speculation_.has_value());
   for (;;) {
     if (const auto trouble = queries.trouble()) return after_trouble(*trouble);
-    if (!rehearsal_->is_suspended()) ++routing_.counters.rehearsals;
-    if (long_script_ != nullptr && long_script_->killed) rehearsal_->kill_long_scripts();
-    // With its lock, a rehearsal may use the control group's records of ONCE and FENCE.
+    if (!speculation_->is_suspended()) ++routing_.counters.speculations;
+    if (long_script_ != nullptr && long_script_->killed) speculation_->kill_long_scripts();
+    // With its lock, a speculation may use the control group's records of ONCE and FENCE.
     const node::StateSnapshot control =
         known_.has_control ? routing_.groups.snapshot(state::control_group) : nullptr;
-    Rehearsed rehearsed =
-        rehearsal_->advance(control != nullptr ? control->data() : routing_.control());
-    if (long_script_ != nullptr) long_script_->can_be_killed = rehearsal_->is_suspended();
-    if (rehearsal_->is_computing()) {
+    Speculated speculated =
+        speculation_->advance(control != nullptr ? control->data() : routing_.control());
+    if (long_script_ != nullptr) long_script_->can_be_killed = speculation_->is_suspended();
+    if (speculation_->is_computing()) {
       announce_long_script();
       return {write_step::Yield{}};
     }
-    if (rehearsal_->is_suspended()) {
-      if (routing_.groups.now().monotonic - locked_since_ > rehearsal_time_max) {
+    if (speculation_->is_suspended()) {
+      if (routing_.groups.now().monotonic - locked_since_ > speculation_time_max) {
         const std::string error =
             fmt::format("{}, and the work took more than two minutes. Do less at a time",
                         state::too_large_across_groups);
         return {Run::Outcome::failed(Failure::rejected, reply_error(error))};
       }
-      if (known_.tried_bytes > tried_bytes_max && rehearsal_->has_waited()) {
-        known_.forget_dry_runs();
-        rehearsal_->note_forgotten_dry_runs();
+      if (known_.tried_bytes > tried_bytes_max && speculation_->has_waited()) {
+        known_.forget_owner_speculations();
+        speculation_->note_forgotten_speculations();
       }
-      if (!locks_.lacks_locks_for(rehearsed) && queries.answer_here(rehearsed)) continue;
-      if (!rehearsal_->decide_to_wait(routing_.control(), locks_.lacks_locks_for(rehearsed)))
-        rehearsed = rehearsal_->guess();
+      if (!locks_.lacks_locks_for(speculated) && queries.answer_here(speculated)) continue;
+      if (!speculation_->decide_to_wait(routing_.control(), locks_.lacks_locks_for(speculated)))
+        speculated = speculation_->guess();
     }
-    if (rehearsed.has_too_many) return {too_many_keys(routing_)};
-    if (rehearsed.outgrown)
+    if (speculated.has_too_many) return {too_many_keys(routing_)};
+    if (speculated.outgrown)
       return {too_large_outcome("sent", sent_bytes_max(routing_.control(), known_.budget))};
-    if (rehearsed.budget) return {write_step::RaiseBudget{*rehearsed.budget}};
-    if (locks_.lacks_locks_for(rehearsed)) return locks_.widen(rehearsed);
-    if (!rehearsed.is_complete()) return {write_step::AskOwners{std::move(rehearsed)}};
-    COTERIE_ASSERT(!rehearsal_->is_suspended());
-    result_ = std::move(rehearsed);
+    if (speculated.budget) return {write_step::RaiseBudget{*speculated.budget}};
+    if (locks_.lacks_locks_for(speculated)) return locks_.widen(speculated);
+    if (!speculated.is_complete()) return {write_step::AskOwners{std::move(speculated)}};
+    COTERIE_ASSERT(!speculation_->is_suspended());
+    result_ = std::move(speculated);
     // Earlier, the steps would push the log time of their groups ahead.
     return {write_step::Commit{commit_at_}};
   }
@@ -198,7 +198,7 @@ void LockedWork::announce_long_script() {
     node::ClientSink* clients = routing_.options.clients;
     if (auto* all = clients != nullptr ? clients->long_scripts() : nullptr) all->add(long_script_);
   }
-  long_script_->function_call = state::function_call_of(rehearsal_->long_script());
+  long_script_->function_call = state::function_call_of(speculation_->long_script());
 }
 
 WriteStep LockedWork::after_trouble(const OwnerQueries::Trouble& trouble) const {

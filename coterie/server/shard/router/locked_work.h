@@ -1,5 +1,5 @@
-// What a transaction does under its locks: it learns what the groups have sent with them, rehearses its
-// requests (resumable_rehearsal.h), and makes the parts that are to be committed.
+// What a transaction does under its locks: it learns what the groups have sent with them, speculatively executes its
+// requests (resumable_speculation.h), and makes the parts that are to be committed.
 #pragma once
 
 #include <cstdint>
@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/server/shard/rehearsal/resumable_rehearsal.h"
 #include "coterie/server/shard/router/feed_collection.h"
 #include "coterie/server/shard/router/lock_plan.h"
 #include "coterie/server/shard/router/owner_queries.h"
+#include "coterie/server/shard/speculation/resumable_speculation.h"
 #include "coterie/server/state/scripting/long_scripts.h"
 
 namespace coterie::shard {
@@ -31,16 +31,16 @@ class LockedWork {
   Knowledge& known() { return known_; }
 
   LockPlan::Locks begin_attempt();
-  void end_attempt() { rehearsal_.reset(); }
+  void end_attempt() { speculation_.reset(); }
   // Both take from `queries` only what this node's replicas can answer at once.
   WriteStep take_locks(const Attempt::LockResult& result, Attempt& attempt, OwnerQueries& queries);
-  WriteStep rehearse(OwnerQueries& queries);
+  WriteStep speculate(OwnerQueries& queries);
   Instant locked_since() const { return locked_since_; }
 
   // After the step Commit. None: no group is too full for it.
   std::optional<WriteStep> refusal() const;
   std::map<GroupId, std::vector<state::Step>> take_parts();  // also has its reads tracked
-  Rehearsed& result() { return result_; }
+  Speculated& result() { return result_; }
   bool must_collect_more() const { return !collection_.is_complete; }
   void report() const;  // to the node's statistics
   std::shared_ptr<const SeenKeys> seen_keys(int64_t time_ms) const;
@@ -62,13 +62,13 @@ class LockedWork {
   FeedCollection collection_;
   std::map<std::string, uint64_t> seen_;
   std::map<GroupId, std::string> memory_errors_;  // of groups that have no budget to offer
-  state::GuardVerdict guards_ = state::GuardVerdict::holds;
+  state::GuardOutcome guards_ = state::GuardOutcome::holds;
   Instant locked_since_{0};
   // The versions of the catalog and the feeds at the last lock.
   std::pair<uint64_t, uint64_t> rules_;
   Instant commit_at_{0};  // when the time of the transaction has come
-  Rehearsed result_;
-  std::optional<ResumableRehearsal> rehearsal_;
+  Speculated result_;
+  std::optional<ResumableSpeculation> speculation_;
 };
 
 }  // namespace coterie::shard

@@ -9,9 +9,9 @@ namespace coterie::shard {
 
 namespace {
 
-// A pipeline is rehearsed if it would otherwise need more rounds than that takes. A round of reads needs
+// A pipeline is executed speculatively if it would otherwise need more fan-outs than that takes. A fan-out of reads needs
 // no entry, and is quicker.
-constexpr size_t write_rounds_max = 3, read_rounds_max = 12;
+constexpr size_t write_fanouts_max = 3, read_fanouts_max = 12;
 
 struct Stretch {
   size_t requests = 0;
@@ -27,12 +27,12 @@ Stretch longest_stretch(std::deque<Request>& queue, Routing& routing, MayJoin ma
   const uint64_t keys_max = routing.locked_keys_max();
   for (Request& request : queue) {
     if (stretch.requests == shared_requests_max ||
-        (bytes += request.bytes.size()) > round_bytes_max || (keys += request.keys) > keys_max ||
+        (bytes += request.bytes.size()) > fanout_bytes_max || (keys += request.keys) > keys_max ||
         request.stays_apart || !may_join(request) || request.group_without_leader(routing))
       break;
     const GroupId group = request.group(routing);
     ++stretch.requests;
-    stretch.rounds += !group ? write_rounds_max : group != previous ? 1 : 0;
+    stretch.rounds += !group ? write_fanouts_max : group != previous ? 1 : 0;
     stretch.only_reads &= request.only_reads();
     stretch.only_writes &= request.command->kind != state::CommandClass::read;
     previous = group;
@@ -71,17 +71,17 @@ size_t requests_for_one_run(std::deque<Request>& queue, Routing& routing) {
     return std::max(alone, reads_for_one_run(queue, routing));
   const Stretch stretch = longest_stretch(queue, routing, [&](Request& request) {
     return request.is_plain ||
-           (request.may_be_staged() &&
+           (request.may_be_prepared() &&
             (!request.needs_locks || (request.may_be_batched() && !request.group(routing))) &&
             request.scripts != Request::Scripts::sent && request.knows_scripts(routing));
   });
   if (needs_no_locks && stretch.only_reads)
     return std::max(alone, reads_for_one_run(queue, routing));
   // One commit beats two, but a few reads are better off without locks.
-  const size_t rounds_max = stretch.only_writes && !first.needs_locks ? 1
-                            : first.is_past_log() && alone == 0       ? read_rounds_max
-                                                                      : write_rounds_max;
-  return stretch.rounds > rounds_max ? stretch.requests : alone;
+  const size_t fanouts_max = stretch.only_writes && !first.needs_locks ? 1
+                             : first.is_past_log() && alone == 0       ? read_fanouts_max
+                                                                       : write_fanouts_max;
+  return stretch.rounds > fanouts_max ? stretch.requests : alone;
 }
 
 }  // namespace coterie::shard

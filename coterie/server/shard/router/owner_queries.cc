@@ -7,7 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/memory_limits.h"
-#include "coterie/server/state/sharding/dry_run_copies.h"
+#include "coterie/server/state/sharding/speculation_copies.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -32,7 +32,7 @@ uint64_t OwnerQueries::bytes_left() const {
   return bytes_max - std::min(bytes_max, known_.fetched_bytes);
 }
 
-std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Rehearsed& missing) const {
+std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Speculated& missing) const {
   constexpr uint64_t guessed_bytes_least = 64u << 10;
   std::map<GroupId, Query> queries;
   const bool whole = missing.unknown_keys.empty();
@@ -49,20 +49,21 @@ std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Rehearsed
     query.request.fetch_bytes = !whole ? small_bytes : may_fit ? bytes_left() : 0;
     query.must_fit = whole;
   }
-  for (const auto& [group, dry_run] : missing.dry_runs) {
+  for (const auto& [group, owner_speculation] : missing.owner_speculations) {
     Query& query = queries[group];
-    query.request.steps = dry_run.steps;
-    query.hashes = dry_run.hashes;
-    if (dry_run.is_guessed)
-      query.request.reply_bytes_max = std::max(
-          state::working_bytes(routing_.control()) / missing.dry_runs.size(), guessed_bytes_least);
-    if (!known_.owners_keep_dry_runs) continue;
-    query.keeps = dry_run.keeps;
-    query.request.continues = dry_run.continues;
-    query.request.keep_as = dry_run.keeps.hash;
-    query.request.certain = dry_run.certain;
-    query.request.needed = dry_run.needed;
-    query.request.crossings = dry_run.crossings;
+    query.request.steps = owner_speculation.steps;
+    query.hashes = owner_speculation.hashes;
+    if (owner_speculation.is_guessed)
+      query.request.reply_bytes_max =
+          std::max(state::working_bytes(routing_.control()) / missing.owner_speculations.size(),
+                   guessed_bytes_least);
+    if (!known_.owners_keep_speculations) continue;
+    query.keeps = owner_speculation.keeps;
+    query.request.continues = owner_speculation.continues;
+    query.request.keep_as = owner_speculation.keeps.hash;
+    query.request.certain = owner_speculation.certain;
+    query.request.needed = owner_speculation.needed;
+    query.request.crossings = owner_speculation.crossings;
   }
   for (auto& [group, query] : queries) {
     query.request.id = attempt_.id();
@@ -80,21 +81,21 @@ bool OwnerQueries::replica_has_locks(GroupId group) const {
                             attempt_.locks_in(group));
 }
 
-bool OwnerQueries::answer_here(const Rehearsed& missing) {
+bool OwnerQueries::answer_here(const Speculated& missing) {
   const std::map<GroupId, Query> queries = queries_for(missing);
   for (const auto& [group, query] : queries) {
     if (!replica_has_locks(group)) return false;
   }
   for (const auto& [group, query] : queries)
-    take(group, query, routing_.groups.dry_run(group, query.request));
+    take(group, query, routing_.groups.speculate(group, query.request));
   return true;
 }
 
-// A value is fetched when the rounds have cost more than that would, so that a later pass needs none.
+// A value is fetched when the fan-outs have cost more than that would, so that a later pass needs none.
 void OwnerQueries::fetch_busy_values(std::map<GroupId, Query>& queries) {
-  constexpr uint64_t rounds_least = 8, bytes_of_a_round = 4'096;
-  const uint64_t bytes = ++rounds_ * bytes_of_a_round;
-  if (rounds_ < rounds_least || !std::has_single_bit(rounds_) ||
+  constexpr uint64_t fanouts_least = 8, bytes_of_a_fanout = 4'096;
+  const uint64_t bytes = ++fanouts_ * bytes_of_a_fanout;
+  if (fanouts_ < fanouts_least || !std::has_single_bit(fanouts_) ||
       bytes_left() < known_.fetched_bytes + 2 * bytes)
     return;
   for (auto& [group, query] : queries) {
@@ -106,12 +107,13 @@ void OwnerQueries::fetch_busy_values(std::map<GroupId, Query>& queries) {
   }
 }
 
-void OwnerQueries::ask(const Rehearsed& missing, const std::function<void()>& done) {
+void OwnerQueries::ask(const Speculated& missing, const std::function<void()>& done) {
   std::map<GroupId, Query> queries = queries_for(missing);
   COTERIE_ASSERT(calls_.empty() && !trouble_ && !queries.empty());
   fetch_busy_values(queries);
-  const state::CommandDefinition* command = state::command_by_number(
-      known_.owners_keep_dry_runs ? state::number::dry_run : state::number::rehearse);
+  const state::CommandDefinition* command =
+      state::command_by_number(known_.owners_keep_speculations ? state::number::speculate_on_copy
+                                                               : state::number::speculate);
   for (auto& [group, query] : queries) {
     const Payload bytes = state::encode(query.request);
     const std::string_view argument = bytes.view();
@@ -128,7 +130,7 @@ void OwnerQueries::ask(const Rehearsed& missing, const std::function<void()>& do
 void OwnerQueries::take(GroupId group, const Query& query, const Response& reply) {
   using Kind = Trouble::Kind;
   constexpr uint64_t bytes_of_any_reply = 192;
-  const GroupReply<state::Rehearsed> got(reply);
+  const GroupReply<state::Speculated> got(reply);
   if (!got.answer) {
     const bool is_refused = got.failure == Failure::rejected ||
                             got.failure == Failure::out_of_memory ||
@@ -137,7 +139,7 @@ void OwnerQueries::take(GroupId group, const Query& query, const Response& reply
                 static_cast<const Reply&>(reply), got.failure};
     return;
   }
-  const state::Rehearsed& answer = *got.answer;
+  const state::Speculated& answer = *got.answer;
   if (!answer.holds_locks) {
     trouble_ = {Kind::locks_lost, group};
     return;
@@ -150,7 +152,7 @@ void OwnerQueries::take(GroupId group, const Query& query, const Response& reply
   known_.learn(group, attempt_.revision(), query.request.keys, answer.fetched);
   routing_.counters.fetched_bytes += answer.fetched.records.size();
   if (query.hashes.empty()) return;
-  // Without replies the snapshot was not there, and the rehearsal asks again with all steps.
+  // Without replies the snapshot was not there, and the speculation asks again with all steps.
   known_.kept[group] = answer.replies.empty() ? KeptSnapshot() : query.keeps;
   routing_.counters.tried_steps += answer.replies.size();
   for (size_t i = 0; i < std::min(query.hashes.size(), answer.replies.size()); ++i) {

@@ -7,7 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
-#include "coterie/server/shard/rehearsal/reply_parts.h"
+#include "coterie/server/shard/speculation/reply_parts.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::shard {
@@ -18,11 +18,11 @@ constexpr int64_t looks_within_patience = 10;
 }  // namespace
 
 ParallelCommit::ParallelCommit(Routing& routing, const Plan& plan, Listener listener,
-                               StagePlan stages)
+                               PreparePlan prepares)
     : routing_(routing),
       listener_(std::move(listener)),
-      stages_(std::move(stages)),
-      hot_group_(plan.hot_group ? plan.hot_group : stages_.shares()[0].group),
+      prepares_(std::move(prepares)),
+      hot_group_(plan.hot_group ? plan.hot_group : prepares_.shares()[0].group),
       script_flushes_(plan.script_flushes),
       is_separable_(plan.requests.size() > 1) {}
 
@@ -41,32 +41,32 @@ void ParallelCommit::begin_attempt(Instant now) {
   votes_ = Votes{.id = coordinator.begin(),
                  .asked_at = now,
                  .busy_before = routing_.groups.busy_time(),
-                 .silent = stages_.participants(),
+                 .silent = prepares_.participants(),
                  .terms = {},
                  .suspect = {},
                  .doubt = {}};
-  votes_->terms.reserve(stages_.shares().size());
-  state::Stage operation{.id = votes_->id,
-                         .rank = coordinator.next_rank(hot_group_),
-                         .patience_ms = static_cast<uint32_t>(routing_.options.patience.ms()),
-                         .catalog = coordinator.catalog(),
-                         .indivisible = stages_.is_indivisible()};
-  operation.participants.reserve(stages_.shares().size());
-  for (const StagePlan::Share& share : stages_.shares())
+  votes_->terms.reserve(prepares_.shares().size());
+  state::Prepare operation{.id = votes_->id,
+                           .timestamp = coordinator.next_timestamp(hot_group_),
+                           .patience_ms = static_cast<uint32_t>(routing_.options.patience.ms()),
+                           .catalog = coordinator.catalog(),
+                           .indivisible = prepares_.is_indivisible()};
+  operation.participants.reserve(prepares_.shares().size());
+  for (const PreparePlan::Share& share : prepares_.shares())
     operation.participants.push_back({share.group, coordinator.epoch_of(share.group)});
-  for (size_t i = 0; i < stages_.shares().size(); ++i) send_share(i, operation);
+  for (size_t i = 0; i < prepares_.shares().size(); ++i) send_share(i, operation);
 }
 
-void ParallelCommit::send_share(size_t index, state::Stage& operation) {
-  StagePlan::Share& share = stages_.shares()[index];
+void ParallelCommit::send_share(size_t index, state::Prepare& operation) {
+  PreparePlan::Share& share = prepares_.shares()[index];
   operation.may_publish = index == 0;
   operation.guards =
       share.guards.empty() ? Payload() : Payload::copy_of(state::encode_guards(share.guards));
-  const Payload bytes = state::encode(state::StagingOperation(operation));
+  const Payload bytes = state::encode(state::ParallelCommitOperation(operation));
   const std::string_view args[] = {bytes.view(), share.commands};
-  routing_.coordinator.settlements().send(share.group);
+  routing_.coordinator.pending_commits().send(share.group);
   const CallId call = routing_.groups.write(
-      share.group, *state::command_by_number(state::number::staging), args,
+      share.group, *state::command_by_number(state::number::parallel_commit), args,
       [this, wanted = calls_.token(), group = share.group, index,
        coordinator = &routing_.coordinator](Response reply) {
         GroupReply<state::Vote> vote(std::move(reply));
@@ -85,9 +85,10 @@ void ParallelCommit::send_share(size_t index, state::Stage& operation) {
 void ParallelCommit::on_vote(size_t index, GroupReply<state::Vote> reply) {
   COTERIE_ASSERT(votes_ && votes_->missing > 0);
   --votes_->missing;
-  StagePlan::Share& share = stages_.shares()[index];
+  PreparePlan::Share& share = prepares_.shares()[index];
   std::optional<state::Vote>& vote = reply.answer;
-  if (vote && vote->outcome != state::Vote::Outcome::staged) return on_refusal(share.group, *vote);
+  if (vote && vote->outcome != state::Vote::Outcome::prepared)
+    return on_refusal(share.group, *vote);
   if (vote && vote->replies.size() == share.tickets.size()) {
     share.replies = std::move(vote->replies);
     votes_->terms.push_back(vote->terms);
@@ -108,7 +109,7 @@ void ParallelCommit::on_refusal(GroupId group, const state::Vote& vote) {
   using enum state::Vote::Outcome;
   obstacle_ = group;
   routing_.coordinator.learn_epoch(group, vote.epoch);
-  routing_.coordinator.learn_rank(vote.rank);
+  routing_.coordinator.learn_timestamp(vote.timestamp);
   // The next attempt follows the catalog in the group's log.
   if (vote.outcome == behind && !votes_->are_withdrawn)
     routing_.coordinator.send_catalog(group, [](const Reply& /*reply*/) {});
@@ -116,9 +117,11 @@ void ParallelCommit::on_refusal(GroupId group, const state::Vote& vote) {
   if (vote.outcome == needs_one_clock)
     return abort({.replies = {}, .again = Outcome::Again::with_one_clock});
   if (vote.outcome == needs_separating) return abort(separated());
-  if (vote.outcome == needs_rehearsal || votes_->are_withdrawn) return abort(Outcome::with_locks());
+  if (vote.outcome == needs_speculation || votes_->are_withdrawn)
+    return abort(Outcome::with_locks());
   const auto is_led = [&](GroupId one) { return bool{routing_.groups.leader(one)}; };
-  if (attempts_ == parallel_attempts_max || !std::ranges::all_of(stages_.participants(), is_led)) {
+  if (attempts_ == parallel_attempts_max ||
+      !std::ranges::all_of(prepares_.participants(), is_led)) {
     COTERIE_COVERAGE_MARK("transaction: staging is given up for locks");
     return abort(Outcome::with_locks());
   }
@@ -148,12 +151,12 @@ void ParallelCommit::withdraw() {
   COTERIE_ASSERT(!votes_->are_withdrawn);
   votes_->are_withdrawn = true;
   due_at_ = Instant::never();  // each withdrawal ends with a timeout of its own
-  const std::vector<GroupId> groups = stages_.participants();
+  const std::vector<GroupId> groups = prepares_.participants();
   votes_->missing += groups.size();
   const Done take = calls_.guard(
       [this](const Response& reply) { on_withdrawal(GroupReply<state::Vote>(reply)); });
   for (const GroupId group : groups)
-    send_staging(routing_.groups, group, state::Withdraw{votes_->id}, take);
+    send_parallel_commit(routing_.groups, group, state::Withdraw{votes_->id}, take);
 }
 
 // A vote that is absent proves nothing: resolvers may have committed and forgotten the transaction.
@@ -187,29 +190,31 @@ bool ParallelCommit::is_late() const {
 void ParallelCommit::decide_if_all_have_answered() {
   if (votes_->missing > 0) return;
   if (votes_->doubt) return end(in_doubt());
-  COTERIE_ASSERT(votes_->silent.empty() && votes_->terms.size() == stages_.shares().size());
-  const state::Verdict verdict = state::verdict_of(votes_->id, votes_->terms);
-  if (!verdict.commits) return abort(Outcome::with_locks());
-  commit(verdict);
+  COTERIE_ASSERT(votes_->silent.empty() && votes_->terms.size() == prepares_.shares().size());
+  const state::CommitDecision decision = state::decision_of(votes_->id, votes_->terms);
+  if (!decision.commits) return abort(Outcome::with_locks());
+  commit(decision);
 }
 
-void ParallelCommit::commit(const state::Verdict& verdict) {
+void ParallelCommit::commit(const state::CommitDecision& decision) {
   const bool publishes = votes_->publish, is_urgent = votes_->are_urgent || attempts_ > 1;
   end_attempt();
   ++routing_.counters.transactions;
-  if (routing_.options.clients != nullptr) stages_.report(*routing_.options.clients);
-  Settlements& settlements = routing_.coordinator.settlements();
-  const auto answer = [this] { end({stages_.replies()}); };
+  if (routing_.options.clients != nullptr) prepares_.report(*routing_.options.clients);
+  PendingCommits& pending_commits = routing_.coordinator.pending_commits();
+  const auto answer = [this] { end({prepares_.replies()}); };
   // No lock keeps a later message from overtaking those of this transaction, so its client waits for them.
   if (publishes)
-    return settlements.settle(verdict, stages_.participants(), true, calls_.guard(answer));
-  settlements.settle(verdict, stages_.participants(), is_urgent);
+    return pending_commits.finish_prepared(decision, prepares_.participants(), true,
+                                           calls_.guard(answer));
+  pending_commits.finish_prepared(decision, prepares_.participants(), is_urgent);
   answer();
 }
 
 // REQUIRES: the attempt can never be committed
 void ParallelCommit::send_abort() {
-  routing_.coordinator.settlements().settle({votes_->id}, stages_.participants(), true);
+  routing_.coordinator.pending_commits().finish_prepared({votes_->id}, prepares_.participants(),
+                                                         true);
 }
 
 void ParallelCommit::abort(Outcome outcome) {
@@ -235,7 +240,7 @@ Run::Outcome ParallelCommit::in_doubt() const {
   const bool has_reply = votes_->doubt && !votes_->doubt->empty();
   const Response reply =
       has_reply ? Response(Failure::unknown, *votes_->doubt) : outcome_unknown(votes_->suspect);
-  return {.replies = std::vector<Reply>(stages_.requests(), reply), .failure = Failure::unknown};
+  return {.replies = std::vector<Reply>(prepares_.requests(), reply), .failure = Failure::unknown};
 }
 
 Run::Outcome ParallelCommit::separated() const {

@@ -1,4 +1,4 @@
-// The coordinator's side of a parallel commit (state/sharding/staging.h). It sends each group its share of
+// The coordinator's side of a parallel commit (state/sharding/parallel_commit.h). It sends each group its share of
 // the requests, and the transaction is committed as soon as all groups have voted. If a group refuses,
 // nothing has happened, and a new attempt begins. After a few refusals the requests go back to their
 // connection's queue for a two-phase commit, because locks starve nobody.
@@ -12,15 +12,15 @@
 #include <vector>
 
 #include "coterie/server/shard/router/open_calls.h"
+#include "coterie/server/shard/router/prepare_plan.h"
 #include "coterie/server/shard/router/run.h"
-#include "coterie/server/shard/router/stage_plan.h"
 
 namespace coterie::shard {
 
 class ParallelCommit final : public Run {
  public:
-  // REQUIRES: `stages` was made of the first requests of `plan`, and of one at least
-  ParallelCommit(Routing& routing, const Plan& plan, Listener listener, StagePlan stages);
+  // REQUIRES: `prepares` was made of the first requests of `plan`, and of one at least
+  ParallelCommit(Routing& routing, const Plan& plan, Listener listener, PreparePlan prepares);
   ~ParallelCommit() override { end_attempt(); }  // the resolvers finish an attempt that is open
 
   void turn(Instant now) override;
@@ -44,7 +44,7 @@ class ParallelCommit final : public Run {
   };
 
   void begin_attempt(Instant now);
-  void send_share(size_t index, state::Stage& operation);
+  void send_share(size_t index, state::Prepare& operation);
   void watch_votes(Instant now);
   void withdraw();
   bool note_doubt(const GroupReply<state::Vote>& reply);
@@ -59,13 +59,13 @@ class ParallelCommit final : public Run {
   void on_refusal(GroupId group, const state::Vote& vote);
   void on_withdrawal(const GroupReply<state::Vote>& reply);
   void decide_if_all_have_answered();
-  void commit(const state::Verdict& verdict);
+  void commit(const state::CommitDecision& decision);
   void abort(Outcome outcome);
   void end(Outcome outcome);
 
   Routing& routing_;
   Listener listener_;
-  StagePlan stages_;
+  PreparePlan prepares_;
   const GroupId hot_group_;  // these two as in the plan
   const uint64_t script_flushes_;
   const bool is_separable_;  // the plan has several requests

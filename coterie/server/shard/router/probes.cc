@@ -13,31 +13,31 @@ void Probes::ask(const std::set<GroupId>& asked, bool with_slots,
   static constexpr std::string_view argument[] = {"slots"};
   const GroupRead read{.command = state::command_by_number(state::probe_group_number),
                        .args = std::span(argument).first(with_slots ? 1 : 0)};
-  round_ = std::make_shared<Round>(Round{asked, std::move(done)});
+  fanout_ = std::make_shared<Fanout>(Fanout{asked, std::move(done)});
   for (const GroupId group : asked) {
     const auto take = [this, group, with_slots,
-                       weak = std::weak_ptr(round_)](const Response& reply) {
-      const std::shared_ptr<Round> round = weak.lock();
-      if (round == nullptr || !round->done) return;
+                       weak = std::weak_ptr(fanout_)](const Response& reply) {
+      const std::shared_ptr<Fanout> fanout = weak.lock();
+      if (fanout == nullptr || !fanout->done) return;
       std::optional<state::GroupProbe> probe = state::decode_group_probe(reply);
       if (probe) {
         // This node's own replica may have served the read in the middle of an entry.
         if (group == state::control_group)
           probe = state::probe_group(groups_.snapshot(group)->data(), with_slots);
-        round->answers.emplace(group, *std::move(probe));
-        round->missing.erase(group);
-        if (!round->missing.empty()) return;
+        fanout->answers.emplace(group, *std::move(probe));
+        fanout->missing.erase(group);
+        if (!fanout->missing.empty()) return;
       } else {
-        round->missing = {group};
+        fanout->missing = {group};
       }
-      std::exchange(round->done, nullptr)(std::move(round->answers));
+      std::exchange(fanout->done, nullptr)(std::move(fanout->answers));
     };
     groups_.read(group, read, take);
   }
 }
 
 GroupId Probes::missing() const {
-  return round_ == nullptr || round_->missing.empty() ? GroupId() : *round_->missing.begin();
+  return fanout_ == nullptr || fanout_->missing.empty() ? GroupId() : *fanout_->missing.begin();
 }
 
 }  // namespace coterie::shard

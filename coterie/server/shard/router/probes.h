@@ -18,21 +18,21 @@ class Probes {
 
   explicit Probes(Groups& groups) : groups_(groups) {}
 
-  // Replaces the round under way. `done` is called when all have answered, or when one has failed,
+  // Replaces the fan-out under way. `done` is called when all have answered, or when one has failed,
   // which missing() then names. It may ask again, or destroy this object. REQUIRES: !asked.empty()
   void ask(const std::set<GroupId>& asked, bool with_slots, std::function<void(Answers)> done);
-  void abandon() { round_.reset(); }
+  void abandon() { fanout_.reset(); }
   GroupId missing() const;  // a group without an answer; 0: none
 
  private:
-  struct Round {
+  struct Fanout {
     std::set<GroupId> missing;
     std::function<void(Answers)> done;
     Answers answers = {};
   };
 
   Groups& groups_;
-  std::shared_ptr<Round> round_;
+  std::shared_ptr<Fanout> fanout_;
 };
 
 }  // namespace coterie::shard

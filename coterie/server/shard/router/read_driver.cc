@@ -14,7 +14,7 @@ namespace coterie::shard {
 namespace {
 constexpr unsigned pipeline_refusals_max = 10;
 // A leader's clock is behind if it has not let a key expire after so many. A transaction sets it forward.
-constexpr unsigned overdue_rounds_max = 10;
+constexpr unsigned overdue_fanouts_max = 10;
 constexpr Duration leaders_look_interval = milliseconds(100);
 }  // namespace
 
@@ -59,26 +59,26 @@ void ReadDriver::turn(Instant now) {
   if (phase_ == Phase::joining) return follow(method_->resume({}));
   look_at_ = now + leaders_look_interval;
   const GroupId lost = group_without_leader();
-  for (const auto& [group, part] : rounds_.parts()) {
+  for (const auto& [group, part] : fanouts_.parts()) {
     if (lost ? group == lost : calls_.has(group)) obstacle_ = group;
   }
   if (phase_ == Phase::awaiting_writes && !routing_.leaderless().empty())
     obstacle_ = routing_.leaderless().back();
-  const Duration excused =
+  const Duration extension =
       routing_.groups.busy_time() - busy_before_ + routing_.groups.slow_sync() * syncs_of_a_request;
-  if (now >= plan_.deadline + excused) return perform(timed_out(routing_, obstacle_));
+  if (now >= plan_.deadline + extension) return perform(timed_out(routing_, obstacle_));
   if (plan_.stale && !stale_ && routing_.outages.is_down(lost)) do_without_leaders(now);
   if (now >= plan_.too_stale_at && routing_.outages.is_down(lost))
     return perform(Outcome::one_by_one(Failure::other, too_stale_error(lost, *plan_.bounds)));
   // The reads before the first one that must wait can be answered.
-  const bool is_held_up = (lost && !plan_.stale) || rounds_.refusals() > pipeline_refusals_max;
+  const bool is_held_up = (lost && !plan_.stale) || fanouts_.refusals() > pipeline_refusals_max;
   if (is_held_up && plan_.requests.size() > 1) return perform(Outcome::one_by_one());
-  if (locks_ != nullptr && (lost || now >= unlock_at_ + excused)) {
+  if (locks_ != nullptr && (lost || now >= unlock_at_ + extension)) {
     COTERIE_COVERAGE_MARK("locks: a read gives its shared locks up before it is done");
     locks_.reset();
     if (phase_ == Phase::locking) enter(Phase::pausing);
   }
-  if (phase_ == Phase::pausing) return begin_round();
+  if (phase_ == Phase::pausing) return begin_fanout();
   if (phase_ == Phase::planning)
     routing_.coordinator.catalog() == 0 ? plan_again() : follow(method_->begin());
 }
@@ -92,11 +92,11 @@ void ReadDriver::perform(read_step::AskGroups step) {
   const bool spans_groups = step.moment == Moment::common_with_time && step.parts.size() > 1;
   if (step.parts.empty()) step.parts[routing_.owner_of(0)];
   for (auto& [group, part] : step.parts) part.request.since = routing_.mark_of(group);
-  rounds_ = ReadRounds(std::move(step.parts), step.moment, step.reply_bytes_max);
+  fanouts_ = ReadValidation(std::move(step.parts), step.moment, step.reply_bytes_max);
   stale_ = plan_.stale && (!spans_groups || routing_.outages.is_down(group_without_leader()));
   ignores_locks_ = false;
-  overdue_rounds_ = 0;
-  begin_round();
+  overdue_fanouts_ = 0;
+  begin_fanout();
 }
 
 void ReadDriver::perform(const read_step::AskSnapshots& step) {
@@ -105,7 +105,7 @@ void ReadDriver::perform(const read_step::AskSnapshots& step) {
   const auto replies = std::make_shared<ReadMethod::Replies>();
   for (const auto& [group, words] : step.args) {
     const std::vector<std::string_view> args(words.begin(), words.end());
-    GroupRead call = rounds_.parts().at(group).way;
+    GroupRead call = fanouts_.parts().at(group).way;
     call.command = step.command;
     call.args = args;
     const auto take = [this, replies, asked = group,
@@ -144,13 +144,13 @@ void ReadDriver::perform(Outcome outcome) {
 void ReadDriver::plan_again() {
   calls_.abandon();
   locks_.reset();
-  rounds_ = {};
+  fanouts_ = {};
   routing_.catch_up([](const Reply& /*reply*/) {});
   pause(Phase::planning, Routing::backoff(moves_++));
 }
 
 GroupId ReadDriver::group_without_leader() const {
-  for (const auto& [group, part] : rounds_.parts()) {
+  for (const auto& [group, part] : fanouts_.parts()) {
     if (!routing_.groups.leader(group)) return group;
   }
   return {};
@@ -160,15 +160,15 @@ void ReadDriver::do_without_leaders(Instant now) {
   stale_ = true;
   plan_.too_stale_at = std::max(plan_.too_stale_at, now + replica_search_time);
   calls_.abandon();
-  rounds_.ask_all();
+  fanouts_.ask_all();
   enter(Phase::pausing);
 }
 
-void ReadDriver::begin_round() {
+void ReadDriver::begin_fanout() {
   enter(Phase::asking);
-  ++routing_.counters.read_rounds;
-  for (const auto& [group, part] : rounds_.parts()) {
-    if (part.stage == ReadRounds::Part::Stage::due) ask(group, part.request);
+  ++routing_.counters.read_fanouts;
+  for (const auto& [group, part] : fanouts_.parts()) {
+    if (part.stage == ReadValidation::Part::Stage::due) ask(group, part.request);
   }
   COTERIE_ASSERT(!calls_.empty());
 }
@@ -183,12 +183,12 @@ void ReadDriver::ask(GroupId group, const state::ReadPart& request) {
     for (const std::string& key : state::keys_of(request))
       tracking->accesses.push_back({state::KeyAccess::Kind::read, {{}, plan_.tickets[0]}, key});
   }
-  // This node's replica may lag, and each further round would wait for it again. But a distant leader
+  // This node's replica may lag, and each further fan-out would wait for it again. But a distant leader
   // takes a second round trip.
-  const bool has_met_writers = rounds_.has_met_writers() || moves_ > 0 || lockings_ > 0;
+  const bool has_met_writers = fanouts_.has_met_writers() || moves_ > 0 || lockings_ > 0;
   const bool is_distant = routing_.groups.is_distant(routing_.groups.leader(group));
   // The control group has no link to fall back on when its replica refuses stale reads.
-  const bool may_lag = is_distant && rounds_.may_be_stale() && group != state::control_group;
+  const bool may_lag = is_distant && fanouts_.may_be_stale() && group != state::control_group;
   GroupRead call{.command = state::command_by_number(state::number::read_part),
                  .stale = stale_ || may_lag,
                  .catalog = routing_.coordinator.catalog(),
@@ -196,7 +196,7 @@ void ReadDriver::ask(GroupId group, const state::ReadPart& request) {
                  .at_any_replica = !has_met_writers || is_distant,
                  .bounds = plan_.bounds.get(),
                  .connection = plan_.tickets[0]};
-  const Payload bytes = rounds_.ask(group, call, ignores_locks);
+  const Payload bytes = fanouts_.ask(group, call, ignores_locks);
   const std::string_view argument = bytes.view();
   call.args = {&argument, 1};
   if (!request.positions.empty()) call.further_tickets = std::span(plan_.tickets).subspan(1);
@@ -212,8 +212,8 @@ void ReadDriver::on_reply(GroupId group, GroupReply<state::PartAnswer> reply) {
   if (std::optional<state::PartAnswer>& answer = reply.answer) {
     if (!stale_ && !answer->has_locks)
       routing_.mark_of(group) = {answer->mark.applied, answer->mark.revision};
-    rounds_.take(group, *std::move(answer));
-  } else if (reply.bytes.cause() != node::Cause::large_reply || !rounds_.take_overflow(group)) {
+    fanouts_.take(group, *std::move(answer));
+  } else if (reply.bytes.cause() != node::Cause::large_reply || !fanouts_.take_overflow(group)) {
     obstacle_ = group;
     const auto refused = state::decode_answer<state::RoutedOutcome>(reply.bytes);
     if (!refused) return perform(method_->outcome_of(reply.failure, reply.bytes));
@@ -223,26 +223,26 @@ void ReadDriver::on_reply(GroupId group, GroupReply<state::PartAnswer> reply) {
     }
     if (refused->refusal == state::Refusal::behind)
       routing_.coordinator.send_catalog(group, [](const Reply& /*reply*/) {});
-    rounds_.take(group, *refused);
+    fanouts_.take(group, *refused);
   }
   if (!calls_.empty()) return;
-  const GroupId next = rounds_.give_room();
-  next ? ask(next, rounds_.parts().at(next).request) : end_round();
+  const GroupId next = fanouts_.give_room();
+  next ? ask(next, fanouts_.parts().at(next).request) : end_fanout();
 }
 
-void ReadDriver::end_round() {
-  using enum ReadRounds::Verdict;
-  const ReadRounds::Verdict verdict = rounds_.end_round(stale_);
+void ReadDriver::end_fanout() {
+  using enum ReadValidation::Validity;
+  const ReadValidation::Validity verdict = fanouts_.end_fanout(stale_);
   // Its queues are in use, so it will probably find something to take.
-  if (plan_.blocking && verdict != valid && rounds_.has_met_writers())
+  if (plan_.blocking && verdict != valid && fanouts_.has_met_writers())
     return perform(Outcome::with_locks());
   switch (verdict) {
     case valid:
       return conclude();
     case changed:
-      return begin_round();
+      return begin_fanout();
     case refused:
-      return pause(Phase::pausing, Routing::backoff(rounds_.refusals() - 1));
+      return pause(Phase::pausing, Routing::backoff(fanouts_.refusals() - 1));
     case overtaken:
       return escape_writers();
   }
@@ -250,24 +250,24 @@ void ReadDriver::end_round() {
 
 void ReadDriver::conclude() {
   // Permissions and functions are this node's, and must not be older than the values.
-  const bool is_behind = !stale_ && rounds_.newest_catalog() > routing_.coordinator.catalog();
+  const bool is_behind = !stale_ && fanouts_.newest_catalog() > routing_.coordinator.catalog();
   if (is_behind) obstacle_ = state::control_group;
-  if (is_behind || (plan_.shown.empty() && !rounds_.covers_all_slots())) return plan_again();
+  if (is_behind || (plan_.shown.empty() && !fanouts_.covers_all_slots())) return plan_again();
   if (routing_.names_new_feed(plan_.requests, plan_.feeds_version))
-    return perform(Outcome::with_locks());  // the lane has the feed collected first
+    return perform(Outcome::with_locks());  // the connection queue has the feed collected first
   locks_.reset();
-  if (stale_ || !rounds_.has_overdue_keys()) return follow(method_->join(rounds_.parts()));
-  if (++overdue_rounds_ > overdue_rounds_max) return perform(Outcome::with_locks());
-  rounds_.ask_all();
-  pause(Phase::pausing, Routing::backoff(overdue_rounds_));
+  if (stale_ || !fanouts_.has_overdue_keys()) return follow(method_->join(fanouts_.parts()));
+  if (++overdue_fanouts_ > overdue_fanouts_max) return perform(Outcome::with_locks());
+  fanouts_.ask_all();
+  pause(Phase::pausing, Routing::backoff(overdue_fanouts_));
 }
 
 void ReadDriver::escape_writers() {
   if (plan_.requests.size() > 1) return perform(Outcome::one_by_one());
   // Locks do not stop keys from expiring. A transaction reads them all at one log time.
   if (locks_ != nullptr) return perform(Outcome::with_locks());
-  rounds_.forget_conflicts();
-  rounds_.ask_all();
+  fanouts_.forget_conflicts();
+  fanouts_.ask_all();
   ignores_locks_ = stale_ && plan_.bounds == nullptr;
   stale_ = ignores_locks_;
   if (ignores_locks_ || group_without_leader()) return pause(Phase::pausing);
@@ -275,7 +275,7 @@ void ReadDriver::escape_writers() {
   enter(Phase::locking);
   ++routing_.counters.locking_reads;
   unlock_at_ = routing_.groups.now().monotonic + routing_.options.patience * ++lockings_;
-  locks_ = std::make_unique<SharedLocks>(routing_, rounds_.locks(), [this](bool granted) {
+  locks_ = std::make_unique<SharedLocks>(routing_, fanouts_.locks(), [this](bool granted) {
     COTERIE_ASSERT(phase_ == Phase::locking);
     if (!granted) locks_.reset();
     pause(Phase::pausing);

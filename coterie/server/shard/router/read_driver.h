@@ -1,7 +1,7 @@
 // Carries out every read across groups, without log entries. Its ReadMethod says what to ask and joins the
-// answers, and ReadRounds says when they are of one moment. The calls, the retries and the deadlines are here.
+// answers, and ReadValidation says when they are of one moment. The calls, the retries and the deadlines are here.
 //
-// After several rounds in vain a pipeline goes on in parts, and a single request takes shared locks.
+// After several fan-outs in vain a pipeline goes on in parts, and a single request takes shared locks.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,7 @@ class ReadDriver final : public Run {
     planning,  // the method begins at `look_at_`
     awaiting_writes,
     asking,
-    pausing,  // the next round begins at `look_at_`
+    pausing,  // the next fan-out begins at `look_at_`
     locking,
     asking_snapshots,
     joining,  // the method goes on at `look_at_`
@@ -55,10 +55,10 @@ class ReadDriver final : public Run {
   void plan_again();
   GroupId group_without_leader() const;
   void do_without_leaders(Instant now);
-  void begin_round();
+  void begin_fanout();
   void ask(GroupId group, const state::ReadPart& request);
   void on_reply(GroupId group, GroupReply<state::PartAnswer> reply);
-  void end_round();
+  void end_fanout();
   void conclude();
   void escape_writers();
 
@@ -72,9 +72,9 @@ class ReadDriver final : public Run {
   GroupId obstacle_;
   unsigned moves_ = 0, lockings_ = 0;
   // Of the present parts.
-  ReadRounds rounds_;
+  ReadValidation fanouts_;
   bool stale_ = false, ignores_locks_ = false;
-  unsigned overdue_rounds_ = 0;
+  unsigned overdue_fanouts_ = 0;
   std::unique_ptr<SharedLocks> locks_;
   Instant unlock_at_;
   OpenCalls calls_{routing_};

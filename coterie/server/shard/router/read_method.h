@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "coterie/server/shard/router/read_rounds.h"
+#include "coterie/server/shard/router/read_validation.h"
 #include "coterie/server/shard/router/routing.h"
 #include "coterie/server/shard/router/run.h"
 
@@ -17,10 +17,10 @@ namespace coterie::shard {
 
 namespace read_step {
 struct AskGroups {  // join() follows
-  ReadRounds::Parts parts;
+  ReadValidation::Parts parts;
   Moment moment = Moment::common;
   uint64_t reply_bytes_max =
-      0;  // of all parts together, as in ReadRounds; 0: each has its own limit
+      0;  // of all parts together, as in ReadValidation; 0: each has its own limit
 };
 // Asks the replicas that have given the last answers, without validation. resume() gets the replies.
 struct AskSnapshots {
@@ -37,7 +37,7 @@ using ReadStep = std::variant<read_step::AskGroups, read_step::AskSnapshots, rea
 
 class ReadMethod {
  public:
-  using Parts = ReadRounds::Parts;
+  using Parts = ReadValidation::Parts;
   using Outcome = Run::Outcome;
   using Replies = std::map<GroupId, RoutedReply>;
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "coterie/server/script/characters.h"
-#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
+#include "coterie/server/shard/speculation/transaction_speculation.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/activity.h"
@@ -126,7 +126,7 @@ void Request::locate(const state::Scope& scope, Routing& routing) {
   company = company_of(*this, scope);
 }
 
-// Most requests only wait in their lanes, so a few keys are not counted.
+// Most requests only wait in their connection queues, so a few keys are not counted.
 uint64_t Request::bytes_across_groups() const {
   constexpr uint64_t free_keys = 64;
   if (other_slots.empty()) return 0;

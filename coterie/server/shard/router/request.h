@@ -8,9 +8,9 @@
 
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/messages/group_port.h"
-#include "coterie/server/shard/rehearsal/joined_scan.h"
 #include "coterie/server/shard/router/lock_wait.h"
 #include "coterie/server/shard/router/routing.h"
+#include "coterie/server/shard/speculation/joined_scan.h"
 #include "coterie/server/state/sharding/scope.h"
 
 namespace coterie::shard {
@@ -34,7 +34,7 @@ struct Request {
   // The requests with which it may share a transaction.
   enum class Company : uint8_t {
     none,
-    own_pipeline,  // its neighbours, as far as a StagePlan finds a way
+    own_pipeline,  // its neighbours, as far as a PreparePlan finds a way
     any_client,    // also the requests of other clients (write_combiner.h)
   };
   // What a group must be told about the scripts that the request names.
@@ -49,7 +49,8 @@ struct Request {
   const state::CommandDefinition* command = nullptr;
   Payload bytes;  // its encoding (batch.h)
   Instant arrived = {};
-  uint64_t counted_bytes = 0;  // in Lanes::pending_bytes(), or apart from that if it is blocking
+  uint64_t counted_bytes =
+      0;  // in ConnectionQueues::pending_bytes(), or apart from that if it is blocking
   Kind kind = Kind::write;
   Way way = Way::log;
   bool order_per_group = false;  // these three as in node::Asker
@@ -66,7 +67,7 @@ struct Request {
   bool is_plain =
       false;  // it only names keys, so it may share a two-phase commit with its neighbours
 
-  // What the lane must see to before it sends the request.
+  // What the connection queue must see to before it sends the request.
   bool awaits_feeds = false;  // it names the stream of a feed, which is brought up to date first
   // The request names no feed of this Routing::feeds_version(). UINT64_MAX: new feeds do not concern it.
   uint64_t feeds_version = UINT64_MAX;
@@ -80,7 +81,7 @@ struct Request {
   // What earlier tries have shown.
   bool needs_locks = false;                 // see Run::Outcome::Again
   bool stays_apart = false;                 // a run with its neighbours has failed
-  bool surveyed = false;                    // as in RoutedHeader
+  bool usage_polled = false;                // as in RoutedHeader
   std::optional<int64_t> deadline_ms = {};  // of a blocking command that has waited before
   LockWait lock_wait = {};
 
@@ -96,7 +97,7 @@ struct Request {
   bool is_past_log() const { return way != Way::log; }
   bool is_stale() const { return way == Way::stale_read; }
   bool has_scripts() const { return scripts != Scripts::none; }
-  bool may_be_staged() const { return company != Company::none && !blocks(); }
+  bool may_be_prepared() const { return company != Company::none && !blocks(); }
   bool may_be_batched() const { return company == Company::any_client; }
   // It blocks, and takes an element of a list or sorted set.
   bool pops() const {

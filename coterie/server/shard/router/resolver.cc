@@ -51,9 +51,9 @@ bool Resolver::is_abandoned(const Watched& watched, const state::GroupTransactio
                             Instant now) const {
   const NodeId node = transaction.id.node;
   if (groups_.has_lost(node) && !COTERIE_MUTANT("shard-resolver-ignores-closed-link")) return true;
-  const Duration excused = groups_.busy_time(node) - watched.busy_before;
+  const Duration extension = groups_.busy_time(node) - watched.busy_before;
   return watched.disowned ||
-         now - watched.heard_at > milliseconds(transaction.patience_ms) + excused;
+         now - watched.heard_at > milliseconds(transaction.patience_ms) + extension;
 }
 
 void Resolver::look(Instant now, bool asks) {
@@ -71,7 +71,7 @@ void Resolver::look(Instant now, bool asks) {
       if (is_abandoned(watched, transaction, now)) {
         watched.resolving = true;
         ++resolved_;
-        transaction.is_staged() ? poll_votes(key, transaction) : ask_home(key, transaction);
+        transaction.is_prepared() ? poll_votes(key, transaction) : ask_home(key, transaction);
       } else if (asks && known != before.end()) {
         questions[id.node].asked.push_back(id);
       }
@@ -109,7 +109,7 @@ bool Resolver::has_left(GroupId group) const {
 }
 
 void Resolver::ask_home(const Key& key, const state::GroupTransaction& transaction) {
-  COTERIE_ASSERT(watched_.at(key).resolving && !transaction.is_staged());
+  COTERIE_ASSERT(watched_.at(key).resolving && !transaction.is_prepared());
   const GroupId home = transaction.home;
   if (has_left(home) || COTERIE_MUTANT("shard-lock-released-by-timeout"))
     return carry_out(key, home, state::Decision());
@@ -135,7 +135,7 @@ void Resolver::carry_out(const Key& key, GroupId home, const state::Decision& de
 }
 
 // A group may be without a vote because it has forgotten the transaction. But then all have applied it, and
-// the verdict that aborts it does nothing.
+// the decision that aborts it does nothing.
 void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transaction) {
   struct Ballot {
     std::vector<GroupId> groups;
@@ -143,17 +143,17 @@ void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transac
     size_t answers = 0;
     bool is_decided = false;
   };
-  COTERIE_ASSERT(watched_.at(key).resolving && transaction.is_staged());
-  const state::StagedPart staged = state::decode_staged_part(transaction.parts);
+  COTERIE_ASSERT(watched_.at(key).resolving && transaction.is_prepared());
+  const state::PreparedPart prepared = state::decode_prepared_part(transaction.parts);
   const auto ballot = std::make_shared<Ballot>();
-  for (const state::Participant& one : staged.participants) {
+  for (const state::Participant& one : prepared.participants) {
     if (!has_left(one.group)) ballot->groups.push_back(one.group);
   }
   if (transaction.stage == state::GroupTransaction::Stage::committed) {
     COTERIE_COVERAGE_MARK("transaction: a resolver spreads a verdict that was applied here");
-    return carry_out(key, ballot->groups, {key.second, true, staged.terms});
+    return carry_out(key, ballot->groups, {key.second, true, prepared.terms});
   }
-  if (ballot->groups.size() < staged.participants.size() ||
+  if (ballot->groups.size() < prepared.participants.size() ||
       COTERIE_MUTANT("shard-lock-released-by-timeout"))
     return carry_out(key, ballot->groups, {key.second});
   const auto count = [this, key, ballot](const Response& reply) {
@@ -161,7 +161,7 @@ void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transac
     if (ballot->is_decided) return;
     COTERIE_ASSERT(ballot->answers < ballot->groups.size());
     const std::optional<state::Vote> vote = GroupReply<state::Vote>(reply).answer;
-    if (vote && vote->outcome != Outcome::staged) {
+    if (vote && vote->outcome != Outcome::prepared) {
       if (vote->outcome != Outcome::applied)
         COTERIE_COVERAGE_MARK("transaction: a resolver aborts because a vote is missing");
       ballot->is_decided = true;
@@ -172,19 +172,19 @@ void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transac
     if (++ballot->answers < ballot->groups.size()) return;
     if (ballot->votes.size() < ballot->groups.size()) return try_again(key);
     COTERIE_COVERAGE_MARK("transaction: a resolver decides from the votes of all groups");
-    carry_out(key, ballot->groups, state::verdict_of(key.second, ballot->votes));
+    carry_out(key, ballot->groups, state::decision_of(key.second, ballot->votes));
   };
-  for (const state::Participant& one : staged.participants)
-    send_staging(groups_, one.group, state::Poll{key.second, one.epoch}, count);
+  for (const state::Participant& one : prepared.participants)
+    send_parallel_commit(groups_, one.group, state::Poll{key.second, one.epoch}, count);
 }
 
 void Resolver::carry_out(const Key& key, const std::vector<GroupId>& participants,
-                         const state::Verdict& verdict) {
-  const Done done = after_all(key, participants.size(), [this, key, participants, verdict] {
-    verdict.commits ? forget(key, participants) : try_again(key);
+                         const state::CommitDecision& decision) {
+  const Done done = after_all(key, participants.size(), [this, key, participants, decision] {
+    decision.commits ? forget(key, participants) : try_again(key);
   });
   for (const GroupId group : participants)
-    send_staging(groups_, group, state::Settle{.verdicts = {verdict}}, done);
+    send_parallel_commit(groups_, group, state::FinishPrepared{.decisions = {decision}}, done);
 }
 
 void Resolver::forget(const Key& key, const std::vector<GroupId>& keepers) {

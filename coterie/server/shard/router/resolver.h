@@ -2,7 +2,7 @@
 // When a transaction has been there for a while, it asks the coordinator whether that is still at work.
 // If not, or if the coordinator is silent or its link has closed, it finds out the transaction's fate and
 // carries that out. It has the home abort the transaction unless it is committed, or polls the votes of a
-// staged one. Time only decides when to ask: a wrong suspicion is safe.
+// prepared one. Time only decides when to ask: a wrong suspicion is safe.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +46,7 @@ class Resolver {
   void carry_out(const Key& key, GroupId home, const state::Decision& decision);
   void poll_votes(const Key& key, const state::GroupTransaction& transaction);
   void carry_out(const Key& key, const std::vector<GroupId>& participants,
-                 const state::Verdict& verdict);
+                 const state::CommitDecision& decision);
   void forget(const Key& key, const std::vector<GroupId>& keepers);
   // A callback for `count` calls. `next` follows if all succeed, at once if there are none.
   Done after_all(const Key& key, size_t count, std::function<void()> next);

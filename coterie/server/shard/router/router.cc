@@ -21,7 +21,7 @@ node::Ticket Router::write(node::Asker asker, const state::CommandDefinition& de
   if (definition.number == state::number::count_subscribers && relays_subscribers()) {
     subscribers_->report(ticket, args);
   } else {
-    lanes_.submit({ticket, node::GroupRequest::Way::log, &definition, db, args, caller}, asker);
+    queues_.submit({ticket, node::GroupRequest::Way::log, &definition, db, args, caller}, asker);
   }
   return ticket;
 }
@@ -29,25 +29,25 @@ node::Ticket Router::write(node::Asker asker, const state::CommandDefinition& de
 node::Ticket Router::read(node::Asker asker, const state::CommandDefinition& definition, uint8_t db,
                           Words args, bool stale, state::Caller caller) {
   const node::Ticket ticket = tickets_.take();
-  lanes_.submit({ticket, node::GroupRequest::way_of_read(stale), &definition, db, args, caller,
-                 asker.connection},
-                asker);
+  queues_.submit({ticket, node::GroupRequest::way_of_read(stale), &definition, db, args, caller,
+                  asker.connection},
+                 asker);
   return ticket;
 }
 
-// Connections also wait under tickets that are in no lane, as for WAIT and EVENTUAL.
+// Connections also wait under tickets that are in no connection queue, as for WAIT and EVENTUAL.
 void Router::cancel(node::Ticket ticket) {
-  if (!lanes_.cancel(ticket) && !replica_waits_.cancel(ticket)) port_.cancel(ticket);
+  if (!queues_.cancel(ticket) && !replica_waits_.cancel(ticket)) port_.cancel(ticket);
 }
 
 bool Router::unblock(node::Ticket ticket) {
-  return lanes_.unblock(ticket) || replica_waits_.unblock(ticket) || port_.unblock(ticket);
+  return queues_.unblock(ticket) || replica_waits_.unblock(ticket) || port_.unblock(ticket);
 }
 
 node::Ticket Router::await_reports() {
   if (groups_.map() == nullptr || !port_.refusal().empty()) return 0;
   const node::Ticket ticket = tickets_.take();
-  lanes_.await_reports(ticket);
+  queues_.await_reports(ticket);
   return ticket;
 }
 

@@ -1,9 +1,9 @@
 // The Router is the node's gateway for its connections. It gives each request a ticket, and puts it into
-// the lane of its connection (lanes.h), whether the cluster has one group or many.
+// the connection queue of its connection (connection_queues.h), whether the cluster has one group or many.
 #pragma once
 
 #include "coterie/server/node/messages/gateway.h"
-#include "coterie/server/shard/router/lanes.h"
+#include "coterie/server/shard/router/connection_queues.h"
 
 namespace coterie::shard {
 
@@ -21,10 +21,10 @@ class Router final : public node::Gateway {
         tickets_(tickets),
         replica_waits_(replica_waits),
         port_(*options.port),
-        lanes_(groups, options) {}
+        queues_(groups, options) {}
   void relay_subscribers_by(SubscriberRelay& relay) { subscribers_ = &relay; }
-  Lanes& lanes() { return lanes_; }
-  const Lanes& lanes() const { return lanes_; }
+  ConnectionQueues& queues() { return queues_; }
+  const ConnectionQueues& queues() const { return queues_; }
 
   node::Ticket write(node::Asker asker, const state::CommandDefinition& definition, uint8_t db,
                      Words args, state::Caller caller) override;
@@ -32,7 +32,7 @@ class Router final : public node::Gateway {
                     Words args, bool stale, state::Caller caller) override;
   void cancel(node::Ticket ticket) override;
   std::optional<node::Recalled> recall(node::Ticket ticket) override {
-    return lanes_.recall(ticket);
+    return queues_.recall(ticket);
   }
   bool logs_reads() const override { return groups_.map() == nullptr && port_.logs_reads(); }
   std::optional<uint64_t> estimate_reply(const state::CommandDefinition& read, uint8_t db,
@@ -43,9 +43,11 @@ class Router final : public node::Gateway {
   node::Ticket ticket_of(uint64_t number) const override { return port_.ticket_of(number); }
   node::Ticket await_reports() override;
   std::optional<node::GroupIndexes> group_indexes() const override {
-    return lanes_.group_indexes();
+    return queues_.group_indexes();
   }
-  uint64_t pending_bytes() const override { return port_.pending_bytes() + lanes_.pending_bytes(); }
+  uint64_t pending_bytes() const override {
+    return port_.pending_bytes() + queues_.pending_bytes();
+  }
 
  private:
   bool relays_subscribers() const;
@@ -54,7 +56,7 @@ class Router final : public node::Gateway {
   node::Tickets& tickets_;
   ReplicaWaits& replica_waits_;
   node::GroupPort& port_;
-  Lanes lanes_;
+  ConnectionQueues queues_;
   SubscriberRelay* subscribers_ = nullptr;
 };
 

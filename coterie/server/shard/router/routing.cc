@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
+#include "coterie/server/shard/speculation/transaction_speculation.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/feed_readers.h"
@@ -182,7 +182,8 @@ Reporting Routing::reporting(bool with_reads) const {
 }
 
 Payload Routing::encoded(const state::RoutedHeader& header) {
-  if (!header.scripts.empty() || header.scripts_complete || header.surveyed || header.deadline_ms)
+  if (!header.scripts.empty() || header.scripts_complete || header.usage_polled ||
+      header.deadline_ms)
     return state::encode(header);
   if (std::exchange(told_of_header_, header.told) != header.told) usual_header_ = {};
   if (std::exchange(catalog_of_header_, header.catalog) != header.catalog || usual_header_.empty())

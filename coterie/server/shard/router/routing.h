@@ -1,4 +1,4 @@
-// What the lanes and the transactions of one router share.
+// What the connection queues and the transactions of one router share.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +14,10 @@
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/messages/group_port.h"
 #include "coterie/server/node/messages/router_counters.h"
-#include "coterie/server/shard/budget/surveyor.h"
+#include "coterie/server/shard/budget/usage_poller.h"
 #include "coterie/server/shard/groups/outages.h"
-#include "coterie/server/shard/rehearsal/parked_fibers.h"
 #include "coterie/server/shard/router/coordinator.h"
+#include "coterie/server/shard/speculation/parked_fibers.h"
 #include "coterie/server/state/keyspace/prefix_rules.h"
 #include "coterie/server/state/read_part.h"
 
@@ -31,12 +31,12 @@ struct RouterOptions {
   // For how long the end of a transaction may wait for the node's next request to a group.
   Duration linger = {};
   node::ClientSink* clients = nullptr;  // is told what transactions execute; outlives the router
-  // The control group's, for the requests that lanes stream (lane.h); outlives the router.
+  // The control group's, for the requests that connection queues stream (connection_queue.h); outlives the router.
   node::GroupPort* port = nullptr;
 };
 
 using node::RouterCounters;
-struct Reporting;  // transaction_rehearsal.h
+struct Reporting;  // transaction_speculation.h
 
 class Routing {
  public:
@@ -50,7 +50,7 @@ class Routing {
   bool has(Feature feature) const;
   // The data of the catalog. REQUIRES: groups.catalog()
   const state::StateData& control() const;
-  uint64_t locked_keys_max() const;  // as in transaction_rehearsal.h; the least without a catalog
+  uint64_t locked_keys_max() const;  // as in transaction_speculation.h; the least without a catalog
   // By the newest map. REQUIRES of both: groups.map() != nullptr
   GroupId owner_of(uint16_t slot) { return owners()[slot]; }
   std::vector<GroupId> groups_with_slots() const;
@@ -62,7 +62,7 @@ class Routing {
   // Also those that have had slots, and may still have entries for feeds, and the control group.
   std::vector<GroupId> founded_groups() const;
   const std::vector<GroupId>& leaderless();  // it looks once in a turn
-  // The newest that is good for any keys of the group (read_rounds.h).
+  // The newest that is good for any keys of the group (read_validation.h).
   state::ReadMark& mark_of(GroupId group);
   // Calls `done` when each group with slots has this node's catalog, or with the error of one that
   // cannot be reached.
@@ -86,7 +86,7 @@ class Routing {
   // Whether the client of one of these requests tracks keys. Only such requests must forgo the shortcuts
   // that would let a reply overtake an invalidation.
   bool is_tracked(std::span<const node::Ticket> tickets) const;
-  Reporting reporting(bool with_reads) const;          // for a rehearsal
+  Reporting reporting(bool with_reads) const;          // for a speculation
   Payload encoded(const state::RoutedHeader& header);  // nearly all requests have the same
   // Until the next try, after so many that a group has refused because its slots are moving.
   static Duration backoff(unsigned tries);
@@ -94,7 +94,7 @@ class Routing {
   Groups& groups;
   RouterOptions options;
   Coordinator coordinator;
-  Surveyor surveyor{groups, options.patience};
+  UsagePoller usage_poller{groups, options.patience};
   RouterCounters counters;
   // How often requests have named a key of each slot, since the LoadMeter last looked.
   std::vector<uint32_t> slot_uses = std::vector<uint32_t>(state::slots);

@@ -1,4 +1,4 @@
-// A run is one execution of requests whose keys are in several groups, on behalf of a lane (lane.h). Each
+// A run is one execution of requests whose keys are in several groups, on behalf of a connection queue (connection_queue.h). Each
 // protocol is a kind of run, and choose_run.h picks one.
 #pragma once
 
@@ -30,7 +30,7 @@ struct SeenKeys {
   };
   std::map<std::string, Key> keys;
   int64_t time_ms = 0;
-  std::map<node::Ticket, std::vector<std::string>> wait_args = {};  // as in Rehearsed
+  std::map<node::Ticket, std::vector<std::string>> wait_args = {};  // as in Speculated
 };
 
 class Run {
@@ -51,7 +51,7 @@ class Run {
     Instant too_stale_at = Instant::never();
     GroupId hot_group = {};  // has the key for which this node's clients contend most; 0: none
     uint64_t feeds_version = UINT64_MAX;  // the lowest of its requests. See Routing::names_new_feed
-    // If it has scripts: the lane has prepared them at this Routing::script_flushes().
+    // If it has scripts: the connection queue has prepared them at this Routing::script_flushes().
     uint64_t script_flushes = UINT64_MAX;
   };
   struct Outcome {
@@ -76,7 +76,7 @@ class Run {
     static Outcome with_locks() { return {.replies = {}, .again = Again::with_locks}; }
     bool needs_locks() const { return again >= Again::with_locks; }
 
-    // For the first requests. The lane sends the others again. Empty: `error` holds for all.
+    // For the first requests. The connection queue sends the others again. Empty: `error` holds for all.
     std::vector<Reply> replies;
     Reply error = {};
     Failure failure = Failure::none;  // of `error`, or of all replies if their fate is unknown

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/server/shard/rehearsal/name_knowledge.h"
+#include "coterie/server/shard/speculation/name_knowledge.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/requests/name_records.h"
 

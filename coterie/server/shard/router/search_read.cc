@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "coterie/base/random.h"
-#include "coterie/server/shard/rehearsal/reply_parts.h"
+#include "coterie/server/shard/speculation/reply_parts.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/memory_limits.h"
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "coterie/base/random.h"
-#include "coterie/server/shard/rehearsal/reply_parts.h"
-#include "coterie/server/shard/rehearsal/split_commands.h"
+#include "coterie/server/shard/speculation/reply_parts.h"
+#include "coterie/server/shard/speculation/split_commands.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"

@@ -24,7 +24,7 @@ TwoPhaseCommit::TwoPhaseCommit(Routing& routing, Plan plan, Listener listener)
 bool TwoPhaseCommit::may_enter(Phase next) const {
   using enum Phase;
   const auto from = [this](auto... phases) { return ((phase_ == phases) || ...); };
-  const bool rehearses = from(locking, asking_owners, computing);
+  const bool speculates = from(locking, asking_owners, computing);
   const bool holds_nothing = attempt_ == nullptr && calls_.empty();
   switch (next) {
     case pausing:
@@ -33,13 +33,13 @@ bool TwoPhaseCommit::may_enter(Phase next) const {
     case probing:
       return holds_nothing && from(pausing);
     case locking:
-      return rehearses || from(pausing);
+      return speculates || from(pausing);
     case asking_owners:
     case computing:
     case early:
-      return rehearses;
+      return speculates;
     case committing:
-      return rehearses || from(early);
+      return speculates || from(early);
   }
   return false;
 }
@@ -62,7 +62,7 @@ Instant TwoPhaseCommit::next_deadline() const { return std::min(due_at_, gives_u
 void TwoPhaseCommit::turn(Instant now) {
   const Instant timeout = gives_up_at();
   if (now < std::min(due_at_, timeout)) return;
-  if (phase_ == Phase::computing) return follow(work_.rehearse(*queries_));
+  if (phase_ == Phase::computing) return follow(work_.speculate(*queries_));
   if (attempt_ != nullptr && attempt_->waits_for()) obstacle_ = attempt_->waits_for();
   if (now >= timeout) return perform(timed_out(routing_, obstacle_));
   if (phase_ == Phase::locking) return watch_locks(now);
@@ -105,7 +105,7 @@ void TwoPhaseCommit::perform(Outcome outcome) {
 
 void TwoPhaseCommit::lock(LockPlan::Locks locks) {
   const bool first = attempt_ == nullptr;
-  COTERIE_ASSERT(first == (work_.locks().round() == 1));
+  COTERIE_ASSERT(first == (work_.locks().fanout() == 1));
   // No lock is taken or kept for the sake of a group that is known to be down.
   for (const auto& [group, one] : locks) {
     if (routing_.groups.leader(group)) continue;
@@ -139,8 +139,8 @@ void TwoPhaseCommit::watch_locks(Instant now) {
                              work_.locks().has_to_queue() || routing_.groups.slow_sync().ns > 0;
   // Locks must not be held while a group is without a majority.
   const bool is_led = bool{routing_.groups.leader(obstacle_)};
-  // It may have waited by rank for a long transaction. In order, it holds fewer locks meanwhile.
-  if (!may_take_long && is_led && work_.locks().waiting() == Waiting::by_rank)
+  // It may have waited by timestamp priority for a long transaction. In order, it holds fewer locks meanwhile.
+  if (!may_take_long && is_led && work_.locks().waiting() == Waiting::by_timestamp)
     work_.locks().queue_from_now_on();
   if (!may_take_long || !is_led) {
     COTERIE_COVERAGE_MARK("locks: an attempt that waits for a group is aborted");
@@ -181,17 +181,18 @@ void TwoPhaseCommit::perform(write_step::AwaitGroup step) {
 void TwoPhaseCommit::perform(const write_step::RaiseBudget& step) {
   restart();
   KnownBudget& budget = work_.known().budget;
-  const Duration pause = budget.surveyed ? Routing::backoff(budget.raises / 4) : Duration();
+  const Duration pause = budget.usage_polled ? Routing::backoff(budget.raises / 4) : Duration();
   budget.raise_to(step.need);
-  if (!step.need.survey) return;
+  if (!step.need.usage_poll) return;
   enter(Phase::probing);
   uint64_t bytes = 0;
   for (const auto& [group, use] : budget.reserve) bytes += static_cast<uint64_t>(use.bytes);
-  routing_.surveyor.survey(plan_.deadline, bytes,
-                           calls_.guard([this, pause](const Reply& /*reply*/) { restart(pause); }));
+  routing_.usage_poller.usage_poll(
+      plan_.deadline, bytes,
+      calls_.guard([this, pause](const Reply& /*reply*/) { restart(pause); }));
 }
 
-// A round that is answered is work, and does not count toward the request timeout. In a long rehearsal
+// A fan-out that is answered is work, and does not count toward the request timeout. In a long speculation
 // that also goes for those who wait for its keys.
 void TwoPhaseCommit::perform(const write_step::AskOwners& step) {
   enter(Phase::asking_owners);
@@ -201,7 +202,7 @@ void TwoPhaseCommit::perform(const write_step::AskOwners& step) {
   queries_->ask(step.missing, [this, idle_clock, asked_at = idle_clock()] {
     COTERIE_ASSERT(phase_ == Phase::asking_owners);
     if (!queries_->trouble()) plan_.deadline = plan_.deadline + (idle_clock() - asked_at);
-    follow(work_.rehearse(*queries_));
+    follow(work_.speculate(*queries_));
   });
   obstacle_ = queries_->waits_for();
 }

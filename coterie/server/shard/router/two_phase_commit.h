@@ -28,7 +28,7 @@ class TwoPhaseCommit final : public Run {
  private:
   enum class Phase : uint8_t {
     pausing,  // before an attempt
-    probing,  // likewise, until a group has answered or a survey has ended
+    probing,  // likewise, until a group has answered or a usage poll has ended
     locking,
     asking_owners,
     computing,

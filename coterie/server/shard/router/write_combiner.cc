@@ -218,7 +218,7 @@ void WriteCombiner::begin_batch(Member& first) {
           other->requests_[0]->view().db() != requests[0]->view().db())
         continue;
       bytes += bytes_of_plan(own);
-      if (requests.size() + own.requests.size() > shared_requests_max || bytes > round_bytes_max)
+      if (requests.size() + own.requests.size() > shared_requests_max || bytes > fanout_bytes_max)
         break;
       members.push_back(other);
       requests.insert(requests.end(), other->requests_.begin(), other->requests_.end());

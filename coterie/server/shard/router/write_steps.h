@@ -6,8 +6,8 @@
 #include <string>
 #include <variant>
 
-#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/shard/router/run.h"
+#include "coterie/server/shard/speculation/transaction_speculation.h"
 
 namespace coterie::shard {
 
@@ -30,7 +30,7 @@ struct LockMore {
   std::set<std::string> keys;
 };
 struct AskOwners {
-  Rehearsed missing;
+  Speculated missing;
 };
 struct Yield {};  // a long script goes on in a later turn
 struct Commit {

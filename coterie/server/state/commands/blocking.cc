@@ -73,7 +73,7 @@ void take_from(Execution& x, Edit& edit, std::string_view key, const Taking& tak
   edit.notify(scores ? (first ? "zpopmin" : "zpopmax") : (first ? "lpop" : "rpop"));
 }
 
-// Whether there are elements, and all are reserved for earlier waiters (offers.h). A client that is
+// Whether there are elements, and all are reserved for earlier waiters (element_reservations.h). A client that is
 // willing to wait must not overtake those.
 bool is_all_reserved(Execution& x, std::span<const std::string_view> keys, ValueType type) {
   const StateData* state = x.context().state;

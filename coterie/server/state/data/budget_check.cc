@@ -42,7 +42,7 @@ bool BudgetCheck::admits(bool may_add_data, uint64_t request_bytes) {
   if (awaits_eviction(state_) &&
       (is_full || options_.budget || !evicts_by_itself() || is_nearly_full()))
     return doubt();
-  if (is_full && !options_.surveyed) return doubt();
+  if (is_full && !options_.usage_polled) return doubt();
   if (options_.budget) return true;
   const BudgetShares& shares = state_.budget->shares;
   if (std::cmp_not_equal(shares.memory.limit, state_.settings.maxmemory)) return doubt();
@@ -51,7 +51,7 @@ bool BudgetCheck::admits(bool may_add_data, uint64_t request_bytes) {
     return share.limit > 0 && own > share.grant;
   };
   // In a cache, other writers could use up every new grant first.
-  const bool has_waited = options_.surveyed && can_evict(state_);
+  const bool has_waited = options_.usage_polled && can_evict(state_);
   if ((is_used_up(share_of_node(state_)) || (is_used_up(shares.memory) && !has_waited)) &&
       !evicts_by_itself())
     return doubt();
@@ -65,12 +65,12 @@ bool BudgetCheck::allows_growth(bool fits, uint64_t bytes) {
   const BudgetShares& shares = state_.budget->shares;
   const uint64_t own = own_bytes(state_), after = own + bytes;
   if (!fits && !options_.only_budget) {
-    // A rehearsal has a budget for each command, but it can wait for eviction as a whole.
+    // A speculation has a budget for each command, but it can wait for eviction as a whole.
     const auto earlier = static_cast<uint64_t>(std::max<int64_t>(grown_bytes_.value_or(0), 0));
     const bool fits_after_eviction =
         (!options_.budget || options_.on_copy) && awaits_eviction(state_) &&
         earlier + bytes_above(after, began_bytes_) <= working_bytes(state_);
-    return (!options_.surveyed || fits_after_eviction) && doubt();
+    return (!options_.usage_polled || fits_after_eviction) && doubt();
   }
   if (options_.budget) {
     const bool is_within = bytes <= bytes_above(began_bytes_ + *options_.budget, own);
@@ -82,7 +82,7 @@ bool BudgetCheck::allows_growth(bool fits, uint64_t bytes) {
   has_used_claim_ = true;
   if (after <= shares.claim_granted) return true;
   // A cache evicts only after it has grown, so it admits one request that has waited for its claim.
-  if (options_.surveyed && after <= shares.claim_seen)
+  if (options_.usage_polled && after <= shares.claim_seen)
     return can_evict(state_) && bytes_above(after, began_bytes_) <= working_bytes(state_);
   // A script that has grown so far is likely to go on.
   const uint64_t grown = bytes_above(own, began_bytes_);
@@ -91,12 +91,12 @@ bool BudgetCheck::allows_growth(bool fits, uint64_t bytes) {
 }
 
 bool BudgetCheck::allows_use_of(const Quota& quota, bool fits, uint64_t bytes, bool has_begun) {
-  if (may_repeat_ && !options_.budget && !(has_begun && options_.surveyed)) {
+  if (may_repeat_ && !options_.budget && !(has_begun && options_.usage_polled)) {
     const BudgetShare share = share_of_quota(state_.budget->shares, quota.name);
     if (share.limit != quota.bytes_max || own_bytes(state_, quota) + bytes > share.grant)
       return doubt();
   }
-  return fits || (!options_.surveyed && doubt());
+  return fits || (!options_.usage_polled && doubt());
 }
 
 void BudgetCheck::update_claim() {

@@ -1,7 +1,7 @@
 // Watches the checks of limits during one request in a sharded cluster. A group neither grows beyond its
 // grants nor refuses a request on old news of the other groups (group_budget.h). In both cases the check
 // fails as it does for lack of memory, which leaves no change, and the request is "in doubt". Its router
-// then surveys the groups and sends it again, so the client only waits.
+// then polls the groups and sends it again, so the client only waits.
 #pragma once
 
 #include <cstdint>
@@ -16,11 +16,11 @@ namespace coterie::state {
 class BudgetCheck {
  public:
   struct Options {
-    bool surveyed = false;  // since the request arrived, so a refusal is final
-    bool on_copy = false;   // all that is executed can be thrown away
-    // For the rehearsal of a transaction: by how much the state may grow. It replaces the grants.
+    bool usage_polled = false;  // since the request arrived, so a refusal is final
+    bool on_copy = false;       // all that is executed can be thrown away
+    // For the speculation of a transaction: by how much the state may grow. It replaces the grants.
     std::optional<uint64_t> budget = {};
-    bool only_budget = false;  // the verdicts are left to the coordinator
+    bool only_budget = false;  // the decisions are left to the coordinator
   };
 
   // It is the state's check until it is destroyed. In a state without a GroupBudget nothing is in doubt.
@@ -38,7 +38,7 @@ class BudgetCheck {
   // The request has done something that is not taken back, so it cannot be repeated.
   void note_effect() { may_repeat_ = options_.on_copy; }
 
-  // For rehearsals. The budget counts from now on, and the transaction's keys have grown by `grown_bytes`.
+  // For speculations. The budget counts from now on, and the transaction's keys have grown by `grown_bytes`.
   void rebase(uint64_t budget, int64_t grown_bytes);
   std::optional<int64_t> grown_bytes() const { return grown_bytes_; }
   std::optional<uint64_t> budget_left() const {
@@ -51,7 +51,7 @@ class BudgetCheck {
     return std::exchange(asked_bytes_, 0);
   }  // of the last check of growth
 
-  // For the checks of limits. `fits` is their verdict by what the group knows. False: the command must fail.
+  // For the checks of limits. `fits` is their decision by what the group knows. False: the command must fail.
   bool allows_growth(bool fits, uint64_t bytes);
   // `has_begun`: the request may cross its grant, because it has passed a check before.
   bool allows_use_of(const Quota& quota, bool fits, uint64_t bytes, bool has_begun);

@@ -1,7 +1,7 @@
 // How a group of a sharded cluster keeps limits that it shares with other groups
 // (docs/decisions/0086-shared-limits.md). For each limit its log has told it what the others use, so it
 // judges a command as one server would. That news gets old, so it comes with a grant: beyond that the
-// group does not grow until the next survey of all groups.
+// group does not grow until the next usage poll of all groups.
 //
 // The wire forms of these structures are format (docs/formats/room.md). All sizes are bytes.
 #pragma once
@@ -18,7 +18,7 @@ struct StateData;
 
 struct BudgetShare {
   uint64_t limit = 0;               // for all groups that share it; 0: there is none
-  uint64_t elsewhere = 0;           // what the others used at the survey
+  uint64_t elsewhere = 0;           // what the others used at the usage poll
   uint64_t base = 0;                // what this group used then
   uint64_t grant = 0;               // what it may use until the next one
   uint64_t reserved_elsewhere = 0;  // a part of `elsewhere`
@@ -31,13 +31,13 @@ struct QuotaShare {
   BudgetShare share = {};
 };
 
-// The result of a survey, for one group.
+// The result of a usage poll, for one group.
 struct BudgetShares {
-  uint64_t based_on = 0;    // the group's applied index in the survey; 0: there has been none
+  uint64_t based_on = 0;    // the group's applied index in the usage poll; 0: there has been none
   BudgetShare memory = {};  // of maxmemory
   BudgetShare node = {};    // of the group's node with the least room
   std::vector<QuotaShare> quotas = {};         // by name
-  uint64_t ceiling = 0;                        // the group's setting at the survey
+  uint64_t ceiling = 0;                        // the group's setting at the usage poll
   uint64_t slack = 0;                          // by how much one request may cross `node.grant`
   uint64_t claimed_elsewhere = 0;              // on that node, by claims and arriving slots
   uint64_t claim_seen = 0, claim_granted = 0;  // of GroupBudget::claim

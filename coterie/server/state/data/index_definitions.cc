@@ -179,7 +179,7 @@ IndexCharge::IndexCharge(const StateData& state, Keyspace& keys, Excess excess) 
   account_.steps = 4 * keys.indexes().size();  // for their prefixes
   const auto budget =
       state.budget_check != nullptr ? state.budget_check->budget_left() : std::nullopt;
-  // In a dry run, the budget must be what a command fails for.
+  // In a speculative run, the budget must be what a command fails for.
   const uint64_t room = std::max(budget.value_or(0), room_to_grow(state));
   account_.room = account_.defers ? room_without_asking(state) : std::min(room, search::any_room);
 }

@@ -82,7 +82,7 @@ bool evicts_beyond_grant(const StateData& state) {
          evictable_keys(state) > 0;
 }
 
-// A grant begins at the group's size, so without its part of the node's excess each survey would raise it.
+// A grant begins at the group's size, so without its part of the node's excess each usage poll would raise it.
 uint64_t kept_bytes_max(const StateData& state) {
   const BudgetShares& shares = state.budget->shares;
   const BudgetShare& node = shares.node;
@@ -300,7 +300,7 @@ bool has_outgrown(const StateData& state, uint64_t counted_before) {
       std::min(std::max(data_limit_bytes(state) / 4, allowance_bytes_least), working_bytes(state));
   const NearestLimit limit = nearest_limit(state);
   const uint64_t used = counted_bytes(state) + limit.beside;
-  // A rehearsal's state has only some of the keys that have grown.
+  // A speculation's state has only some of the keys that have grown.
   const auto grown =
       state.budget_check != nullptr ? state.budget_check->grown_bytes() : std::nullopt;
   const uint64_t before =

@@ -37,7 +37,7 @@ uint64_t cache_room_bytes(const StateData& state);  // what the keys leave of th
 bool has_two_limits(const StateData& state);
 // The part of counted_bytes() that counts only against the first. 0 unless there are two.
 uint64_t bytes_beside_ceiling(const StateData& state);
-// Surveys leave that part out of the node's share. With it added, the share compares with own_bytes().
+// Usage polls leave that part out of the node's share. With it added, the share compares with own_bytes().
 // REQUIRES: state.budget
 BudgetShare share_of_node(const StateData& state);
 // data_limit_bytes() for what cannot leave memory.
@@ -69,7 +69,7 @@ uint64_t own_limit_bytes(const StateData& state);
 uint64_t evictable_in(const StateData& state, uint8_t db);
 uint64_t evictable_keys(const StateData& state);
 bool can_evict(const StateData& state);  // here, or in a group that shares the limit
-// What is above the nearest limit of a cache. A group evicts only the part that a survey has assigned to it.
+// What is above the nearest limit of a cache. A group evicts only the part that a usage poll has assigned to it.
 uint64_t bytes_to_evict(const StateData& state);
 
 // What one request may use beside the data: for its reply, its messages, a script's heap or a

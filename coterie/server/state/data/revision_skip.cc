@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/format/leader_section.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::state {
@@ -29,7 +29,7 @@ int64_t time_of_revision_floor(Revision revision) {
 }
 
 void encode_revision_skip(Revision floor, PayloadBuilder& body) {
-  encode_leader_block(body, skip_revisions_number, floor.value);
+  encode_leader_section(body, skip_revisions_number, floor.value);
 }
 
 bool is_revision_skip(const Entry& entry) {

@@ -46,7 +46,7 @@ bool unchanged(const StateData& state, const Guard& guard);
 bool changed(const StateData& state, const Guard& guard, Revision slots_arrived);
 
 // Of several guards, the highest counts.
-enum class GuardVerdict : uint8_t { holds, in_doubt, fails };
+enum class GuardOutcome : uint8_t { holds, in_doubt, fails };
 inline constexpr std::string_view guard_in_doubt_error =
     "EXECABORT Transaction discarded because it is not known whether a watched key has changed. "
     "Try again, beginning with WATCH";

@@ -93,7 +93,7 @@ class Undo {
   size_t published_count_;
   size_t pushed_count_;
   size_t accesses_count_;
-  size_t steps_count_;  // of a rehearsal
+  size_t steps_count_;  // of a speculation
   // What they have of one key was taken in this order.
   std::vector<SavedBytes> saved_bytes_;
   std::vector<SavedMember> saved_members_;

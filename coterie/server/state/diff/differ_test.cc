@@ -23,7 +23,7 @@ class Encoders : public ::testing::TestWithParam<bool>, public FeedDriver {
     create({"prefix", "k", "whole", "0"});
     if (!GetParam()) return;
     translation_.emplace(std::make_shared<FollowedData>(), *rdb::Target::parse("redis-7.0+json"));
-    while (!translation_->round_ended()) translation_->next(1'000);
+    while (!translation_->iteration_ended()) translation_->next(1'000);
   }
 
   // A real Redis executes the commands too, and must then give the same replies to these.
@@ -52,7 +52,7 @@ class Encoders : public ::testing::TestWithParam<bool>, public FeedDriver {
     for (const FeedEntry& entry : entries()) output.feed += entry.shown().size();
     Keyspace keys = state.data().keyspace;
     keys.erase(0, KeyPlace("f"), 0);
-    for (sender_.begin_round(keys, true); !sender_.round_ended();) {
+    for (sender_.begin_iteration(keys, true); !sender_.iteration_ended();) {
       const Payload piece = sender_.next(50u << random_.below(8));
       output.edits += piece.size();
       EXPECT_TRUE(receiver_.take(piece.view(), now_ms));
@@ -60,9 +60,9 @@ class Encoders : public ::testing::TestWithParam<bool>, public FeedDriver {
     EXPECT_EQ(receiver_.digest(), sender_.digest());
     EXPECT_EQ(receiver_.keyspace().digest(), keys.digest());
 
-    translation_->begin_round(std::make_shared<FollowedData>(keys, Libraries(), now_ms));
+    translation_->begin_iteration(std::make_shared<FollowedData>(keys, Libraries(), now_ms));
     std::string bytes;
-    while (!translation_->round_ended())
+    while (!translation_->iteration_ended())
       bytes += translation_->next(50u << random_.below(8)).view();
     output.commands = bytes.size();
     execute_in_redis(bytes);

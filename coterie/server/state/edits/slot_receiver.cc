@@ -189,18 +189,18 @@ void SlotReceiver::add_to(Digest& digest) const {
 
 SlotReceiver::Copier::Copier(const SlotReceiver& original)
     : original_(original), keys_(std::make_unique<SlotSender>(original.slots_)) {
-  keys_->begin_round(original.keyspace_);
+  keys_->begin_iteration(original.keyspace_);
 }
 
 SlotReceiver::Copier::~Copier() = default;
 
 void SlotReceiver::Copier::want_values(size_t work_max, WantedValues& wanted) const {
-  if (!keys_->round_ended()) return keys_->want_values(work_max, wanted);
+  if (!keys_->iteration_ended()) return keys_->want_values(work_max, wanted);
   if (open_value_ != nullptr) open_value_->want_values(original_.open_->value, work_max, wanted);
 }
 
 std::optional<Payload> SlotReceiver::Copier::next(size_t work_max) {
-  if (!keys_->round_ended()) return keys_->next(work_max);
+  if (!keys_->iteration_ended()) return keys_->next(work_max);
   if (const auto& open = original_.open_; open && !open_key_written_) {
     PayloadBuilder bytes;
     EditWriter out(bytes, work_max);

@@ -41,8 +41,8 @@ Keyspace::SlotTable SlotSender::frozen_table(const Keyspace& keyspace, uint8_t d
   return table;
 }
 
-void SlotSender::begin_round(const Keyspace& keyspace, bool may_rename) {
-  COTERIE_ASSERT(round_ended());
+void SlotSender::begin_iteration(const Keyspace& keyspace, bool may_rename) {
+  COTERIE_ASSERT(iteration_ended());
   const std::vector<KeyDiffer::Table>& sent = keys_differ_.tables();
   std::vector<KeyDiffer::Table> tables;
   keys_ = 0;
@@ -58,7 +58,7 @@ void SlotSender::begin_round(const Keyspace& keyspace, bool may_rename) {
     }
   }
   keys_differ_ = KeyDiffer(std::move(tables), may_rename && !sent.empty());
-  round_work_ = 0;
+  iteration_work_ = 0;
   written_ = false;
 }
 
@@ -68,7 +68,7 @@ Payload SlotSender::next(size_t work_max) {
     // The last edit goes beyond the limit, and should not need a piece of its own.
     EditWriter out(bytes, work_max - work_max / 4);
     written_ = write(out);
-    round_work_ += out.work();
+    iteration_work_ += out.work();
     unsent_ = bytes.take();
   }
   if (unsent_.size() <= work_max) return std::exchange(unsent_, {});
@@ -97,7 +97,7 @@ bool SlotSender::write(EditWriter& out) {
   });
 }
 
-// Earlier rounds have taken the digests of both values, so their trees are not read again.
+// Earlier iterations have taken the digests of both values, so their trees are not read again.
 void SlotSender::write_rename(EditWriter& out, const KeyDiffer::Rename& rename) {
   const auto& [db, from, to, replaced] = rename;
   digest_sum_ += digest_of_key(db, to) - digest_of_key(db, from);

@@ -1,5 +1,5 @@
 // A SlotSender makes the edits that bring a SlotReceiver up to date with some slots of a keyspace, in
-// rounds. Each round freezes the slots, and sends what differs from the round before (diff/key_differ.h).
+// iterations. Each iteration freezes the slots, and sends what differs from the iteration before (diff/key_differ.h).
 // Expired keys that are not removed yet are sent like all others.
 #pragma once
 
@@ -21,22 +21,22 @@ class WantedValues;
 class SlotSender {
  public:
   explicit SlotSender(const std::bitset<slots>& sent);
-  // Sends only the keys that get another slot. Each round then begins with a search for them.
+  // Sends only the keys that get another slot. Each iteration then begins with a search for them.
   explicit SlotSender(const Rehash& rehash);
 
   // Costs a reference for each slot that has keys. `may_rename`: the receiver knows EditKind::rename_key.
-  // REQUIRES: round_ended()
-  void begin_round(const Keyspace& keyspace, bool may_rename = false);
-  // The next bytes of the round, after about `work_max` of work (work_budget.h). They are no more than
+  // REQUIRES: iteration_ended()
+  void begin_iteration(const Keyspace& keyspace, bool may_rename = false);
+  // The next bytes of the iteration, after about `work_max` of work (work_budget.h). They are no more than
   // that, may be none, and may end within an edit. REQUIRES: work_max > 0
   Payload next(size_t work_max);
-  // The stored values that it is going to need for that. REQUIRES: this is the first round
+  // The stored values that it is going to need for that. REQUIRES: this is the first iteration
   void want_values(size_t work_max, WantedValues& wanted) const;
-  bool round_ended() const { return written_ && unsent_.empty(); }
-  uint64_t round_work() const { return round_work_; }
+  bool iteration_ended() const { return written_ && unsent_.empty(); }
+  uint64_t iteration_work() const { return iteration_work_; }
 
-  uint64_t keys() const { return keys_; }  // that this round has frozen
-  // What SlotReceiver::digest() must be now. REQUIRES: round_ended()
+  uint64_t keys() const { return keys_; }  // that this iteration has frozen
+  // What SlotReceiver::digest() must be now. REQUIRES: iteration_ended()
   uint64_t digest() const;
 
  private:
@@ -53,7 +53,7 @@ class SlotSender {
   std::unique_ptr<ValueEdits> value_;
   bool written_ = true;
   Payload unsent_;
-  uint64_t round_work_ = 0;
+  uint64_t iteration_work_ = 0;
   uint64_t keys_ = 0;
   uint64_t digest_sum_ = 0;  // of the keys that the receiver has
 };

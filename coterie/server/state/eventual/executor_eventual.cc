@@ -16,7 +16,7 @@
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/eventual_write.h"
-#include "coterie/server/state/sharding/rehearsal.h"
+#include "coterie/server/state/sharding/speculation.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/text/replies.h"
 
@@ -126,7 +126,7 @@ void Executor::run_eventual(const CommandDefinition& request,
     progress.store(state_);
     return reply.simple("OK");
   }
-  if (state_.shard != nullptr && rehearsal_ == nullptr && !state_.predates(Old::sharded_eventual))
+  if (state_.shard != nullptr && speculation_ == nullptr && !state_.predates(Old::sharded_eventual))
     return reply.error("TRYAGAIN the cluster has just been sharded");
   const bool is_delivery = request.number == deliver_eventual_number;
   const std::string given_error(is_delivery ? args[2] : "");
@@ -150,24 +150,24 @@ void Executor::run_eventual(const CommandDefinition& request,
     }
     std::string error =
         given_error.empty() ? eventual_refusal(state_, command, write) : given_error;
-    const size_t steps_before = rehearsal_ != nullptr ? rehearsal_->steps() : 0;
+    const size_t steps_before = speculation_ != nullptr ? speculation_->steps() : 0;
     if (error.empty()) error = execute_eventual(*this, state_, write);
     // The writes of a transaction share the room of one request. This one gets its own in the next.
-    if (rehearsal_ != nullptr && progress.applied != applied_before &&
+    if (speculation_ != nullptr && progress.applied != applied_before &&
         error.find(out_of_memory_error(state_)) != std::string::npos) {
-      rehearsal_->keep_steps(steps_before);
+      speculation_->keep_steps(steps_before);
       break;
     }
     progress.applied = write.number;
     if (!error.empty())
       progress.failures.emplace_back(describe_failure(command, write)).error = std::move(error);
   }
-  if (rehearsal_ == nullptr) {
+  if (speculation_ == nullptr) {
     progress.store(state_);
   } else if (progress.applied != applied_before) {
     const std::vector<std::string> words = progress.arguments();
-    rehearsal_->note_control_command(*known(mark_eventual_number),
-                                     std::vector<std::string_view>(words.begin(), words.end()));
+    speculation_->note_control_command(*known(mark_eventual_number),
+                                       std::vector<std::string_view>(words.begin(), words.end()));
   }
   if (reply.size() == 0) reply.simple("OK");
 }

@@ -11,7 +11,7 @@
 #include "coterie/base/entry.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/operations.h"
-#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 
 namespace coterie::state {
 namespace {
@@ -122,7 +122,7 @@ TEST(CommandTable, ClassesAgreeWithFlags) {
     // Requests to a group wait for locks.
     const bool to_group = command->number == number::routed ||
                           command->number == number::shard_operation ||
-                          command->number == number::staging;
+                          command->number == number::parallel_commit;
     EXPECT_EQ(command->kind == CommandClass::blocking || to_group, command->has(flag_blocking))
         << command->name;
     if (command->kind == CommandClass::read) {

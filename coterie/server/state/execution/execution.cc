@@ -433,7 +433,7 @@ void Execution::publish(std::string_view channel, std::string_view message, bool
 bool Execution::block(std::span<const std::string_view> keys, int64_t deadline_ms) {
   would_block_ = true;
   if (!context_.may_block) return false;
-  block_request_ = BlockRequest{{keys.begin(), keys.end()}, deadline_ms};
+  blocking_request_ = BlockingRequest{{keys.begin(), keys.end()}, deadline_ms};
   return true;
 }
 

@@ -36,7 +36,7 @@ namespace coterie::state {
 class Activity;
 class ChangeJournal;
 class Executor;
-class Rehearsal;
+class Speculation;
 class RequestClock;
 class Undo;
 struct ClusterSettings;
@@ -97,11 +97,11 @@ class Execution {
     std::optional<uint64_t> chance;  // see chance()
     LargeReplyUse* large = nullptr;  // nullptr: large replies too are written at once
     const StateData* state = nullptr;
-    Executor* executor = nullptr;      // nullptr: it is not in an entry
-    Undo* undo = nullptr;              // nullptr: changes are final
-    ChangeJournal* journal = nullptr;  // nullptr: there are no feeds
-    Rehearsal* rehearsal = nullptr;    // that of the executor, if it has one
-    RequestClock* clock = nullptr;     // likewise
+    Executor* executor = nullptr;        // nullptr: it is not in an entry
+    Undo* undo = nullptr;                // nullptr: changes are final
+    ChangeJournal* journal = nullptr;    // nullptr: there are no feeds
+    Speculation* speculation = nullptr;  // that of the executor, if it has one
+    RequestClock* clock = nullptr;       // likewise
   };
 
   Execution(const Context& context, const CommandDefinition& command, uint8_t db,
@@ -220,7 +220,7 @@ class Execution {
   std::optional<std::string_view> serving_key() const { return context_.serving_key; }
   bool block(std::span<const std::string_view> keys, int64_t deadline_ms);
   // The handler is called again with these arguments instead. REQUIRES: block() has returned true
-  void wait_with(std::vector<std::string> args) { block_request_->args = std::move(args); }
+  void wait_with(std::vector<std::string> args) { blocking_request_->args = std::move(args); }
 
   // From here on keys are those of another database. REQUIRES: it exists
   void use_database(uint8_t db) { db_ = db; }
@@ -240,15 +240,17 @@ class Execution {
   Context& context() { return context_; }
   void use_args(std::span<const std::string_view> args) { args_ = args; }
   // For the core: what block() asked for.
-  struct BlockRequest {
+  struct BlockingRequest {
     std::vector<std::string_view> keys;
     int64_t deadline_ms = no_deadline;
     std::vector<std::string> args = {};  // empty: those of the request
   };
-  const std::optional<BlockRequest>& block_request() const { return block_request_; }
+  const std::optional<BlockingRequest>& blocking_request() const { return blocking_request_; }
   bool would_block() const { return would_block_; }
   // No reply has to be there yet.
-  bool replies_later() const { return block_request_ || would_block_ || context_.large != nullptr; }
+  bool replies_later() const {
+    return blocking_request_ || would_block_ || context_.large != nullptr;
+  }
 
  private:
   friend class Edit;
@@ -279,7 +281,7 @@ class Execution {
   ReplyBuilder& reply_;
   Revision taken_;               // 0: none yet
   mutable KeyPlace last_place_;  // most commands ask for one key several times
-  std::optional<BlockRequest> block_request_;
+  std::optional<BlockingRequest> blocking_request_;
   mutable uint64_t last_used_ = 0;  // a hash of database and key: a command uses a key once
   mutable uint64_t work_ = 0;
   bool would_block_ = false;

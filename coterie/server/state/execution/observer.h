@@ -19,7 +19,7 @@
 namespace coterie::state {
 
 struct DeniedRequest;  // server/state/acl/denial.h
-class FollowerMarks;   // server/state/changes/follower_marks.h
+class SyncMarks;       // server/state/changes/sync_marks.h
 
 // Whose request is executed.
 struct RequestOrigin {
@@ -63,9 +63,9 @@ class Observer {
   virtual void failed_late(const CommandDefinition& command) = 0;
   // The script that is running is undone, and runs again in a later entry. Its reply means nothing.
   virtual void set_aside() {}
-  // The commands between these two are undone, and may be applied later without a call (stage_dry_run.h).
-  virtual void begin_dry_run() {}
-  virtual void end_dry_run() {}
+  // The commands between these two are undone, and may be applied later without a call (prepare_speculation.h).
+  virtual void begin_speculation() {}
+  virtual void end_speculation() {}
 
   // For one that is told of commands that another node has executed: it looks at the arguments only of
   // those that have taken so long.
@@ -82,8 +82,8 @@ class Observer {
   const RequestOrigin& origin() const { return origin_; }
   bool interested() const { return interested_; }
 
-  SessionId own_session;                    // set by the node
-  FollowerMarks* follower_marks = nullptr;  // where marks are noted; nullptr: nowhere
+  SessionId own_session;            // set by the node
+  SyncMarks* sync_marks = nullptr;  // where marks are noted; nullptr: nowhere
 
  protected:
   ~Observer() = default;

@@ -46,8 +46,8 @@ std::string refusal_by_growth(const Quota& quota, uint64_t used, uint64_t bytes)
   return bytes > most - std::min(most, used) ? quota_outgrown_error(quota) : std::string();
 }
 
-// In a sharded cluster a verdict may have to wait for news of the other groups.
-std::string checked_verdict(const StateData& state, const Quota& quota, std::string error,
+// In a sharded cluster a decision may have to wait for news of the other groups.
+std::string checked_refusal(const StateData& state, const Quota& quota, std::string error,
                             uint64_t bytes, QuotaMargin margin) {
   const bool waits =
       state.budget_check != nullptr &&
@@ -118,7 +118,7 @@ std::string quota_refusal(const StateData& state, const CommandDefinition& comma
     return refusal_of_keys(state, command, db, args, [&](const Quota& quota, uint64_t used) {
       std::string error = refusal_by_use(quota, used, margin);
       if (error.empty()) error = refusal_by_growth(quota, 0, bytes);
-      return checked_verdict(state, quota, std::move(error), 0, margin);
+      return checked_refusal(state, quota, std::move(error), 0, margin);
     });
   }
   if (command.quota == QuotaUse::written_keys || command.quota == QuotaUse::read_keys) return {};
@@ -150,7 +150,7 @@ std::string quota_refusal_of_move(const StateData& state, const CommandDefinitio
                           if (quota.covers(db, args[0])) return std::string();
                           std::string error = refusal_by_use(quota, used, margin);
                           if (error.empty()) error = refusal_by_growth(quota, used, bytes);
-                          return checked_verdict(state, quota, std::move(error), 0, margin);
+                          return checked_refusal(state, quota, std::move(error), 0, margin);
                         });
 }
 
@@ -159,7 +159,7 @@ std::string quota_refusal_of_swap(const StateData& state, const BudgetUse& growt
     const int64_t bytes = growth.of_quota(quota.name);
     const uint64_t used = used_bytes(state, quota) + bytes_beside(state, quota);
     if (bytes > 0 && used + static_cast<uint64_t>(bytes) > quota.bytes_max)
-      return checked_verdict(state, quota, quota_outgrown_error(quota), 0, QuotaMargin::none);
+      return checked_refusal(state, quota, quota_outgrown_error(quota), 0, QuotaMargin::none);
   }
   return {};
 }
@@ -167,7 +167,7 @@ std::string quota_refusal_of_swap(const StateData& state, const BudgetUse& growt
 std::string quota_refusal_of_growth(const StateData& state, const CommandDefinition& command,
                                     uint8_t db, QuotaArgs args, uint64_t bytes) {
   return refusal_of_keys(state, command, db, args, [&](const Quota& quota, uint64_t used) {
-    return checked_verdict(state, quota, refusal_by_growth(quota, used, bytes), bytes,
+    return checked_refusal(state, quota, refusal_by_growth(quota, used, bytes), bytes,
                            QuotaMargin::allowance);
   });
 }

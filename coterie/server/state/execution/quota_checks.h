@@ -33,7 +33,7 @@ std::string quota_refusal_of_growth(const StateData& state, const CommandDefinit
                                     uint8_t db, std::span<const std::string_view> args,
                                     uint64_t bytes);
 
-// Two parts of quota_refusal(), for a rehearsal whose state lacks the keys: RENAME and its like with a
+// Two parts of quota_refusal(), for a speculation whose state lacks the keys: RENAME and its like with a
 // source of this size, and a SWAPDB that would change the use of the quotas by `growth`.
 std::string quota_refusal_of_move(const StateData& state, const CommandDefinition& command,
                                   uint8_t db, std::span<const std::string_view> args,

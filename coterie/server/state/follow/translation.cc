@@ -68,8 +68,8 @@ Translation::Translation(FollowedCopy held)
       after_(std::move(held)),
       may_rename_(after_->of_other_groups.empty()) {}
 
-void Translation::begin_round(FollowedCopy next) {
-  COTERIE_ASSERT(round_ended());
+void Translation::begin_iteration(FollowedCopy next) {
+  COTERIE_ASSERT(iteration_ended());
   before_ = std::exchange(after_, std::move(next));
   only_surveys_ = false;
   compare_copies();

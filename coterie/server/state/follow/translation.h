@@ -1,4 +1,4 @@
-// Translates the differences between frozen copies into the commands for a following Redis, in rounds
+// Translates the differences between frozen copies into the commands for a following Redis, in iterations
 // (docs/decisions/0105-redis-as-a-follower.md). It encodes the changes of diff/key_differ.h.
 #pragma once
 
@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "coterie/server/state/changes/follower_marks.h"
+#include "coterie/server/state/changes/sync_marks.h"
 #include "coterie/server/state/diff/key_differ.h"
 #include "coterie/server/state/follow/losses.h"
 #include "coterie/server/state/follow/value_commands.h"
@@ -15,16 +15,16 @@ namespace coterie::state::follow {
 
 class Translation {
  public:
-  // `held`: what the follower has. A round has begun that writes nothing, and finds its losses.
+  // `held`: what the follower has. An iteration has begun that writes nothing, and finds its losses.
   // REQUIRES: the target has all commands of Redis 7.0
   Translation(FollowedCopy held, rdb::Target target);
-  // For a standby cluster, which loses nothing, and gives its keys revisions of its own. No round has begun.
+  // For a standby cluster, which loses nothing, and gives its keys revisions of its own. No iteration has begun.
   explicit Translation(FollowedCopy held);
 
-  void begin_round(FollowedCopy next);  // REQUIRES: round_ended()
-  bool round_ended() const { return before_ == nullptr; }
+  void begin_iteration(FollowedCopy next);  // REQUIRES: iteration_ended()
+  bool iteration_ended() const { return before_ == nullptr; }
   // The next bytes, after about `work_max` of work. They may be none, and may end within a command.
-  // REQUIRES: !round_ended(), !lacks_values(), work_max > 0
+  // REQUIRES: !iteration_ended(), !lacks_values(), work_max > 0
   Payload next(size_t work_max);
 
   bool waits_for_values() { return !wanted_.are_ready(); }  // next() would get no further

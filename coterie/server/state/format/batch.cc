@@ -9,8 +9,8 @@ namespace {
 
 using namespace batch_detail;
 
-// Offsets of the fields of a block.
-constexpr size_t first_number_at = 8, acknowledged_at = 16, count_at = 24, block_size_at = 28;
+// Offsets of the fields of a section.
+constexpr size_t first_number_at = 8, acknowledged_at = 16, count_at = 24, section_size_at = 28;
 
 // What is wrong with the command that `bytes` begin with; nullptr: nothing.
 inline const char* fault_of_command(std::string_view bytes) {
@@ -85,28 +85,29 @@ size_t encode_command(PayloadBuilder& out, uint16_t command, uint8_t db,
   return size_bytes;
 }
 
-void encode_block_header(PayloadBuilder& out, const BlockHeader& header, size_t commands_bytes) {
+void encode_section_header(PayloadBuilder& out, const SectionHeader& header,
+                           size_t commands_bytes) {
   COTERIE_ASSERT(commands_bytes <= payload_bytes_max);
-  char* place = out.extend(block_header_bytes);
+  char* place = out.extend(section_header_bytes);
   store_le(place, header.session.value);
   store_le(place + first_number_at, header.first_number);
   store_le(place + acknowledged_at, header.acknowledged);
   store_le(place + count_at, header.count);
-  store_le(place + block_size_at, static_cast<uint32_t>(commands_bytes));
+  store_le(place + section_size_at, static_cast<uint32_t>(commands_bytes));
 }
 
-Result<BlockView> BlockView::check(std::string_view bytes) {
-  if (bytes.size() < block_header_bytes)
+Result<SectionView> SectionView::check(std::string_view bytes) {
+  if (bytes.size() < section_header_bytes)
     return fail(Fault::corrupt, "block shorter than its header");
-  const size_t commands_bytes = load_le<uint32_t>(bytes.data() + block_size_at);
-  if (commands_bytes > bytes.size() - block_header_bytes) {
+  const size_t commands_bytes = load_le<uint32_t>(bytes.data() + section_size_at);
+  if (commands_bytes > bytes.size() - section_header_bytes) {
     return fail(Fault::corrupt, "block with an impossible size");
   }
-  const BlockView block(bytes.substr(0, block_header_bytes + commands_bytes));
-  const BlockHeader header = block.header();
+  const SectionView block(bytes.substr(0, section_header_bytes + commands_bytes));
+  const SectionHeader header = block.header();
   if (header.first_number > UINT64_MAX - header.count)
     return fail(Fault::corrupt, "block whose numbers overflow");
-  std::string_view rest = block.bytes_.substr(block_header_bytes);
+  std::string_view rest = block.bytes_.substr(section_header_bytes);
   for (uint32_t i = 0; i < header.count; ++i) {
     if (const char* fault = fault_of_command(rest)) return fail(Fault::corrupt, fault);
     rest.remove_prefix(CommandView::trusted(rest).size_bytes());
@@ -115,18 +116,19 @@ Result<BlockView> BlockView::check(std::string_view bytes) {
   return block;
 }
 
-BlockHeader BlockView::header() const {
+SectionHeader SectionView::header() const {
   const char* at = bytes_.data();
   return {SessionId(load_le<uint64_t>(at)), load_le<uint64_t>(at + first_number_at),
           load_le<uint64_t>(at + acknowledged_at), load_le<uint32_t>(at + count_at)};
 }
 
-size_t BlockView::size_bytes() const { return bytes_.size(); }
-std::string_view BlockView::bytes() const { return bytes_; }
+size_t SectionView::size_bytes() const { return bytes_.size(); }
+std::string_view SectionView::bytes() const { return bytes_; }
 
-Result<void> each_block(std::string_view body, const std::function<void(const BlockView&)>& visit) {
+Result<void> each_section(std::string_view body,
+                          const std::function<void(const SectionView&)>& visit) {
   while (!body.empty()) {
-    COTERIE_TRY(block, BlockView::check(body));
+    COTERIE_TRY(block, SectionView::check(body));
     visit(block);
     body.remove_prefix(block.size_bytes());
   }

@@ -1,8 +1,8 @@
-// The body of an entry of commands: blocks, one after the other. A block is what one session asked
+// The body of an entry of commands: sections, one after the other. A section is what one session asked
 // for in one turn; its node encodes it once, and the leader puts the very bytes into an entry.
 // Little-endian (docs/formats/batch.md):
 //
-//   block    u64 session (0: the leader's own)  u64 first_number  u64 acknowledged  u32 count  u32
+//   section    u64 session (0: the leader's own)  u64 first_number  u64 acknowledged  u32 count  u32
 //   size_bytes of what follows
 //            then `count` commands; the i-th has number first_number + i. Replies up to
 //            `acknowledged` may be dropped.
@@ -10,7 +10,7 @@
 //            argc times u32 end offset of the argument in the bytes that follow; the bytes
 //            if has_caller is 1 (from feature level 6 on): u32 user, u32 login
 //
-// BlockView and CommandView are gateways: check() faces bytes from outside; after it the accessors
+// SectionView and CommandView are gateways: check() faces bytes from outside; after it the accessors
 // assume.
 #pragma once
 
@@ -28,7 +28,7 @@
 
 namespace coterie::state {
 
-inline constexpr size_t block_header_bytes = 32;
+inline constexpr size_t section_header_bytes = 32;
 inline constexpr uint32_t batch_arguments_max = 1u << 23;  // of one command
 inline constexpr uint8_t databases = 16;
 
@@ -103,29 +103,29 @@ class CommandView {
 size_t encode_command(PayloadBuilder& out, uint16_t command, uint8_t db,
                       std::span<const std::string_view> args, Caller caller = {});
 
-struct BlockHeader {
+struct SectionHeader {
   SessionId session;
   uint64_t first_number = 0;
   uint64_t acknowledged = 0;
   uint32_t count = 0;
 };
 
-// Appends a block header for `commands_bytes` of commands that the caller appends next.
-void encode_block_header(PayloadBuilder& out, const BlockHeader& header, size_t commands_bytes);
+// Appends a section header for `commands_bytes` of commands that the caller appends next.
+void encode_section_header(PayloadBuilder& out, const SectionHeader& header, size_t commands_bytes);
 
-class BlockView {
+class SectionView {
  public:
-  // `bytes` may be longer than the block. Checks every command in it.
-  static Result<BlockView> check(std::string_view bytes);
+  // `bytes` may be longer than the section. Checks every command in it.
+  static Result<SectionView> check(std::string_view bytes);
 
-  BlockHeader header() const;
+  SectionHeader header() const;
   size_t size_bytes() const;
   std::string_view bytes() const;
   // Calls visit(number, command) in order.
   template <class Visit>
   void each(Visit&& visit) const {
     uint64_t number = header().first_number;
-    for (std::string_view rest = bytes_.substr(block_header_bytes); !rest.empty();) {
+    for (std::string_view rest = bytes_.substr(section_header_bytes); !rest.empty();) {
       const CommandView command = CommandView::trusted(rest);
       rest.remove_prefix(command.size_bytes());
       visit(number++, command);
@@ -133,12 +133,13 @@ class BlockView {
   }
 
  private:
-  explicit BlockView(std::string_view bytes) : bytes_(bytes) {}
+  explicit SectionView(std::string_view bytes) : bytes_(bytes) {}
   std::string_view bytes_;
 };
 
-// Calls visit for each block of an entry's body; stops and returns Fault::corrupt at a malformed
+// Calls visit for each section of an entry's body; stops and returns Fault::corrupt at a malformed
 // one.
-Result<void> each_block(std::string_view body, const std::function<void(const BlockView&)>& visit);
+Result<void> each_section(std::string_view body,
+                          const std::function<void(const SectionView&)>& visit);
 
 }  // namespace coterie::state

@@ -15,7 +15,7 @@ namespace {
 
 TEST(Batch, DecodesTheDocumentedExample) {
   const std::string bytes = documented_example("batch.md");
-  const auto block = BlockView::check(bytes);
+  const auto block = SectionView::check(bytes);
   ASSERT_TRUE(block) << block.error().message;
   EXPECT_EQ(block->header().session, SessionId(7));
   EXPECT_EQ(block->header().first_number, 42u);
@@ -38,9 +38,9 @@ TEST(Batch, EncodesTheDocumentedExample) {
   encode_command(commands, 101, 0, first);
   encode_command(commands, 100, 3, second);
   PayloadBuilder out;
-  encode_block_header(out,
-                      {.session = SessionId(7), .first_number = 42, .acknowledged = 41, .count = 2},
-                      commands.size());
+  encode_section_header(
+      out, {.session = SessionId(7), .first_number = 42, .acknowledged = 41, .count = 2},
+      commands.size());
   out.append(commands.view());
   EXPECT_EQ(out.view(), documented_example("batch.md"));
 }
@@ -48,17 +48,17 @@ TEST(Batch, EncodesTheDocumentedExample) {
 TEST(Batch, RefusesEveryCutAndEveryForgedField) {
   const std::string good = documented_example("batch.md");
   for (size_t size = 0; size < good.size(); ++size)
-    EXPECT_FALSE(BlockView::check({good.data(), size})) << size;
+    EXPECT_FALSE(SectionView::check({good.data(), size})) << size;
   const auto forged = [&](size_t offset, uint32_t value) {
     std::string bytes = good;
     store_le(bytes.data() + offset, value);
-    return !BlockView::check(bytes);
+    return !SectionView::check(bytes);
   };
   EXPECT_TRUE(forged(24, 1));           // fewer commands than bytes
   EXPECT_TRUE(forged(24, 3));           // more
-  EXPECT_TRUE(forged(28, 0xffffffff));  // a block larger than its entry
+  EXPECT_TRUE(forged(28, 0xffffffff));  // a section larger than its entry
   EXPECT_TRUE(forged(28, 0));           // no room for its commands
-  EXPECT_TRUE(forged(32, 0xffffffff));  // a command larger than its block
+  EXPECT_TRUE(forged(32, 0xffffffff));  // a command larger than its section
   EXPECT_TRUE(forged(32, 3));           // smaller than its header
   EXPECT_TRUE(forged(36, 0x00100065));  // database 16
   EXPECT_TRUE(forged(36, 0x01000065));  // a caller that it has no room for
@@ -69,19 +69,19 @@ TEST(Batch, RefusesEveryCutAndEveryForgedField) {
   EXPECT_TRUE(forged(48, 6));  // bytes of no argument
   std::string numbers = good;
   store_le(numbers.data() + 8, UINT64_MAX);
-  EXPECT_FALSE(BlockView::check(numbers)) << "numbers that overflow";
+  EXPECT_FALSE(SectionView::check(numbers)) << "numbers that overflow";
 }
 
 TEST(Batch, EachBlockStopsAtTheMalformedOne) {
   const std::string good = documented_example("batch.md");
   int blocks = 0;
-  const auto count = [&](const BlockView&) { ++blocks; };
-  EXPECT_TRUE(each_block(good + good, count));
+  const auto count = [&](const SectionView&) { ++blocks; };
+  EXPECT_TRUE(each_section(good + good, count));
   EXPECT_EQ(blocks, 2);
   blocks = 0;
-  EXPECT_FALSE(each_block(good + "x" + good, count));
+  EXPECT_FALSE(each_section(good + "x" + good, count));
   EXPECT_EQ(blocks, 1);
-  EXPECT_TRUE(each_block("", count));
+  EXPECT_TRUE(each_section("", count));
 }
 
 TEST(Batch, RandomBytesAreCheckedWithinTheirBounds) {
@@ -95,7 +95,7 @@ TEST(Batch, RandomBytesAreCheckedWithinTheirBounds) {
     }
     bytes.resize(random.below(bytes.size() + 8));
     const std::vector<char> exact(bytes.begin(), bytes.end());  // nothing readable behind it
-    const auto block = BlockView::check({exact.data(), exact.size()});
+    const auto block = SectionView::check({exact.data(), exact.size()});
     if (!block) continue;
     size_t sum = 0;
     block->each([&](uint64_t, const CommandView& command) {

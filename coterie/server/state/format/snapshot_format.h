@@ -54,7 +54,7 @@ enum class FrameKind : uint8_t {
   slot_import = 101,    // slots that are arriving from another group
   prefixes = 105,       // the prefix rules, if there have ever been any
   budget = 106,  // the group's shares of the limits on memory, and what transactions have reserved
-  offer = 110,   // the offer that the waiter in the next frame has
+  reservation = 110,      // the reservation that the waiter in the next frame has
   stored_record = 120,    // a key whose value is in the value files
   stored_blocks = 121,    // likewise, the next blocks of the stream before
   increment = 122,        // the other keys are in an older snapshot, which follows the end

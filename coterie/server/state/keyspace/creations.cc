@@ -122,7 +122,7 @@ void Creations::add_to(Digest& digest) const {
   for (const Revision swap : swaps_) digest.add(swap.value);
 }
 
-// The revisions may be in any order, because a step has that of its rehearsal.
+// The revisions may be in any order, because a step has that of its speculation.
 bool Creations::restore(const CreationBucket& bucket) {
   if (bucket.named == 0 || bucket.named > CreationBucket::named_max) return false;
   for (unsigned i = 0; i < bucket.named; ++i) {

@@ -11,7 +11,7 @@ void ApplyEffects::clear() {
   unblocked.clear();
   users_changed = false;
   set_aside.clear();
-  verdict_for = {};
+  ending_for = {};
 }
 
 }  // namespace coterie::state

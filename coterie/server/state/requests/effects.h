@@ -28,7 +28,7 @@ struct Published {
   Payload message;
   bool sharded = false;  // by SPUBLISH, whose channels are apart from the others
 };
-// A request that was undone and not applied, because a script of it is long (script_verdict.h).
+// A request that was undone and not applied, because a script of it is long (script_ending.h).
 struct SetAsideRequest {
   SessionId session;
   uint64_t number = 0;
@@ -47,7 +47,7 @@ struct ApplyEffects {
   std::vector<NodeId> unblocked;  // the node of each waiter that was answered
   bool users_changed = false;
   std::vector<SetAsideRequest> set_aside = {};
-  SessionId verdict_for = {};  // the entry has decided on such a request of this session
+  SessionId ending_for = {};  // the entry has decided on such a request of this session
   // Set by the caller, and not cleared: the one session whose replies it wants. None: of all.
   std::optional<SessionId> replies_of;
   // Likewise: gets the number of each request's command before it is executed, so that the caller

@@ -13,7 +13,7 @@ TEST(Sessions, ANumberIsAppliedOnce) {
   LogDriver log;
   const SessionId session = log.open(1);
   const std::string incr = encoded({"incr", "n"});
-  const BlockHeader first{.session = session, .first_number = 1};
+  const SectionHeader first{.session = session, .first_number = 1};
   log.apply(block_of(first, {incr, incr}));
   EXPECT_EQ(log.reply_of(session, 1), ":1\r\n");
   EXPECT_EQ(log.reply_of(session, 2), ":2\r\n");
@@ -34,7 +34,7 @@ TEST(Sessions, RepliesThatTheCallerDoesNotWantAreKeptAllTheSame) {
   EXPECT_EQ(log.run(own, {"rpush", "l", "x"}), ":1\r\n");
   EXPECT_EQ(log.effects.replies.size(), 1u);
   EXPECT_EQ(log.state.kept_reply(other, 1)->view(), ":1\r\n");
-  log.run(other, {"#" + std::to_string(accept_offer_number), "2"});
+  log.run(other, {"#" + std::to_string(accept_reservation_number), "2"});
   EXPECT_TRUE(log.effects.replies.empty());
   EXPECT_EQ(log.state.kept_reply(other, 2)->view(), "*2\r\n$1\r\nl\r\n$1\r\nx\r\n");
 }

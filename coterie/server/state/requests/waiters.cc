@@ -12,7 +12,7 @@ namespace coterie::state {
 namespace {
 // Deadlines are not negative: log time begins at 0.
 uint64_t deadline_place(const Waiter& waiter) {
-  const int64_t due_ms = waiter.offer ? waiter.offer->until_ms : waiter.deadline_ms;
+  const int64_t due_ms = waiter.reservation ? waiter.reservation->until_ms : waiter.deadline_ms;
   return static_cast<uint64_t>(std::max<int64_t>(due_ms, 0));
 }
 
@@ -30,9 +30,9 @@ uint64_t WaiterTraits::digest(const Waiter& waiter) {
   digest.add(waiter.command.view());
   digest.add(waiter.db);
   for (const Bytes& key : waiter.keys) digest.add(key.view());
-  if (waiter.offer) {
-    digest.add(reservation_name(waiter.offer->key.view(), waiter.offer->group.view()));
-    digest.add(static_cast<uint64_t>(waiter.offer->until_ms));
+  if (waiter.reservation) {
+    digest.add(reservation_name(waiter.reservation->key.view(), waiter.reservation->group.view()));
+    digest.add(static_cast<uint64_t>(waiter.reservation->until_ms));
   }
   return digest.value();
 }
@@ -51,33 +51,35 @@ void Waiters::insert(Waiter waiter) {
 
 void Waiters::line_up(const Waiter& waiter) {
   by_deadline_.insert({deadline_place(waiter), waiter.id, waiter.id});
-  if (!waiter.offer) {
+  if (!waiter.reservation) {
     for (const Bytes& key : waiter.keys) by_key_.insert({key, waiter.id, waiter.db});
-  } else if (waiter.offer->reserves()) {
-    const std::string name = reservation_name(waiter.offer->key.view(), waiter.offer->group.view());
+  } else if (waiter.reservation->reserves()) {
+    const std::string name =
+        reservation_name(waiter.reservation->key.view(), waiter.reservation->group.view());
     by_reservation_.insert({Bytes(name), waiter.id, waiter.db});
   } else {
-    ++lapsed_offers_[waiter.session];
+    ++lapsed_reservations_[waiter.session];
   }
 }
 
 void Waiters::leave_lines(const Waiter& waiter) {
   by_deadline_.erase(WaiterPairTraits::Probe{deadline_place(waiter), waiter.id});
-  if (!waiter.offer) {
+  if (!waiter.reservation) {
     for (const Bytes& key : waiter.keys)
       by_key_.erase(WaiterOfKeyTraits::Probe{waiter.db, key.view(), waiter.id});
-  } else if (waiter.offer->reserves()) {
-    const std::string name = reservation_name(waiter.offer->key.view(), waiter.offer->group.view());
+  } else if (waiter.reservation->reserves()) {
+    const std::string name =
+        reservation_name(waiter.reservation->key.view(), waiter.reservation->group.view());
     by_reservation_.erase(WaiterOfKeyTraits::Probe{waiter.db, name, waiter.id});
-  } else if (--lapsed_offers_[waiter.session] == 0) {
-    lapsed_offers_.erase(waiter.session);
+  } else if (--lapsed_reservations_[waiter.session] == 0) {
+    lapsed_reservations_.erase(waiter.session);
   }
 }
 
-void Waiters::set_offer(uint64_t id, std::optional<Offer> offer) {
+void Waiters::set_reservation(uint64_t id, std::optional<ElementReservation> reservation) {
   Waiter& waiter = *waiters_.find_for_write(id);
   leave_lines(waiter);
-  waiter.offer = std::move(offer);
+  waiter.reservation = std::move(reservation);
   line_up(waiter);
 }
 

@@ -2,7 +2,7 @@
 // by their place in the log, on every replica the same; a change of leader leaves them waiting.
 //
 // A waiter holds its whole command: when one of its keys is pushed to, the command's handler is
-// asked again. One that has an offer (state/offers.h) stands in no line and does not time out, until
+// asked again. One that has a reservation (state/element_reservations.h) stands in no line and does not time out, until
 // its node has answered. Then it has its old place again.
 #pragma once
 
@@ -21,7 +21,7 @@
 
 namespace coterie::state {
 
-struct Offer {
+struct ElementReservation {
   static constexpr int64_t lapsed = INT64_MAX;
 
   Bytes key;
@@ -40,7 +40,7 @@ struct Waiter {
   std::vector<Bytes> keys;  // without repetitions, in the command's database
   uint8_t db = 0;
   bool needs_streams = false;  // follows from the command: it has flag_needs_streams
-  std::optional<Offer> offer = {};
+  std::optional<ElementReservation> reservation = {};
 };
 
 struct WaiterTraits {
@@ -130,17 +130,19 @@ class Waiters {
   void add(Waiter waiter);
   void remove(uint64_t id);
   void set_deadline(uint64_t id, int64_t deadline_ms);  // it keeps its place in the lines
-  void set_offer(uint64_t id, std::optional<Offer> offer);
-  // How many elements offers reserve.
+  void set_reservation(uint64_t id, std::optional<ElementReservation> reservation);
+  // How many elements reservations hold.
   uint64_t reserved(uint8_t db, std::string_view key, std::string_view group = {}) const;
-  bool has_lapsed_offer(SessionId session) const { return lapsed_offers_.contains(session); }
+  bool has_lapsed_reservation(SessionId session) const {
+    return lapsed_reservations_.contains(session);
+  }
   // The first in the line of a key whose id is above `after`. nullptr: none. Valid until the next
   // change.
   const Waiter* next(uint8_t db, std::string_view key, uint64_t after) const;
   std::optional<uint64_t> of_request(SessionId session, uint64_t number) const;
   std::vector<uint64_t> of_session(SessionId session) const;
   const Waiter* find(uint64_t id) const { return waiters_.find(id); }
-  // The first whose deadline has passed, or the time of whose offer.
+  // The first whose deadline has passed, or the time of whose reservation.
   std::optional<uint64_t> due(int64_t now_ms) const;
   int64_t next_deadline_ms() const;
   BlockingCounts counts(SessionId session) const;
@@ -170,7 +172,7 @@ class Waiters {
   CowTree<WaiterPairTraits> by_request_;
   CowTree<AwaitedKeyTraits> awaited_keys_;
   std::map<SessionId, BlockingCounts> counts_;
-  std::map<SessionId, uint64_t> lapsed_offers_;
+  std::map<SessionId, uint64_t> lapsed_reservations_;
   uint64_t last_id_ = 0;
 };
 

@@ -193,7 +193,7 @@ TEST_F(WaitersTest, WrongTypeIsAnsweredAtOnce) {
 TEST_F(WaitersTest, ALateReplyIsKeptUntilTheNodeHasSeenIt) {
   EXPECT_EQ(log.run(a, {"blpop", "q", "0"}), "");
   log.run(a, {"incr", "n"});
-  log.run(c, {"rpush", "q", "x"});  // the acceptance of the offer is request 3
+  log.run(c, {"rpush", "q", "x"});  // the acceptance of the reservation is request 3
   EXPECT_EQ(log.reply_of(a, 1), popped("q", "x"));
   log.apply(
       block_of({.session = a, .first_number = 4, .acknowledged = 3}, {encoded({"incr", "n"})}));

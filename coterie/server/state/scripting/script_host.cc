@@ -28,7 +28,7 @@
 #include "coterie/server/state/scripting/script_pubsub.h"
 #include "coterie/server/state/scripting/sliced_script.h"
 #include "coterie/server/state/sharding/admission.h"
-#include "coterie/server/state/sharding/rehearsal.h"
+#include "coterie/server/state/sharding/speculation.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -86,7 +86,7 @@ class StateHost final : public script::Host {
         entry_steps_(execution.executor() != nullptr ? execution.executor()->entry_steps()
                                                      : steps_of_read_),
         clock_(execution.context().clock),
-        rehearsal_(execution.context().rehearsal),
+        speculation_(execution.context().speculation),
         db_(execution.db()),
         chance_(execution.chance().value_or(0)),
         may_grow_(may_grow),
@@ -116,7 +116,7 @@ class StateHost final : public script::Host {
     } else if (&checked_as(*command, words) != command) {
       if (state_.shard != nullptr && state_.shard->map == nullptr && !state_.shard->keeps_names)
         return leave_group();  // it does not count subscribers
-      if (rehearsal_ != nullptr) rehearsal_->need_control();
+      if (speculation_ != nullptr) speculation_->need_control();
       const Observation observation(state_.observer, *command, db_, words.subspan(1), reply);
       steps = steps_of(state_, db_, *command, words) +
               answer_pubsub(state_.subscribers, checked_as(*command, words), words.subspan(2),
@@ -137,7 +137,7 @@ class StateHost final : public script::Host {
     } else {
       steps = steps_of(state_, db_, *command, words);
       if (steps <= steps_left) steps += execute(*command, words, reply);
-      if (rehearsal_ != nullptr && rehearsal_->must_stop()) return leave_group();
+      if (speculation_ != nullptr && speculation_->must_stop()) return leave_group();
       // A command that finds no room must not leave the script half done.
       if (is_out_of_memory_error(reply.view())) return stop_with(error_text(reply.view()));
       if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
@@ -269,7 +269,7 @@ class StateHost final : public script::Host {
     Execution::Context context = changes ? executor_->context(command) : reading_context(state_);
     context.clock = clock_;
     context.user = user_;
-    context.rehearsal = rehearsal_;
+    context.speculation = speculation_;
     context.chance = mix_seed(chance_, ++calls_);
     context.undo = changes ? &*undo_ : nullptr;
     // As in Redis, a script that has begun to write is not stopped half way.
@@ -315,7 +315,7 @@ class StateHost final : public script::Host {
   // The fields that every replica knows alike.
   void info(Words sections, ReplyBuilder& reply) const {
     const bool is_replay = state_.predates(Old::redis_results);
-    const bool counts_keys = is_replay || (state_.shard == nullptr && rehearsal_ == nullptr);
+    const bool counts_keys = is_replay || (state_.shard == nullptr && speculation_ == nullptr);
     for (const std::string_view section : is_replay ? Words() : sections) {
       if (is_section_about_node(section) || (!counts_keys && same_word(section, "keyspace")))
         return reply.error(
@@ -354,7 +354,7 @@ class StateHost final : public script::Host {
   EntrySteps steps_of_read_;
   EntrySteps& entry_steps_;
   RequestClock* clock_;  // nullptr: the script is not in an entry
-  Rehearsal* rehearsal_;
+  Speculation* speculation_;
   uint8_t db_;
   uint64_t chance_;
   uint64_t counted_before_ = counted_bytes(state_);
@@ -372,10 +372,11 @@ class StateHost final : public script::Host {
   Reply reply_;
 };
 
-// Tells a rehearsal what a script costs, and cuts the script short if it only runs on guesses.
-class RehearsedHost final : public script::Host {
+// Tells a speculation what a script costs, and cuts the script short if it only runs on guesses.
+class SpeculativeHost final : public script::Host {
  public:
-  RehearsedHost(StateHost& host, Rehearsal& rehearsal) : host_(host), rehearsal_(rehearsal) {}
+  SpeculativeHost(StateHost& host, Speculation& speculation)
+      : host_(host), speculation_(speculation) {}
 
   script::Outcome run(script::Invocation invocation) {
     steps_left_ = invocation.steps_max = allowed_of(invocation.steps_max);
@@ -396,14 +397,14 @@ class RehearsedHost final : public script::Host {
 
  private:
   uint64_t allowed_of(uint64_t steps) const {
-    return std::min(steps, rehearsal_.steps_to_guess().value_or(steps));
+    return std::min(steps, speculation_.steps_to_guess().value_or(steps));
   }
   void note(uint64_t steps_left) {
-    rehearsal_.note_script_steps(steps_left_ - std::min(steps_left_, steps_left));
+    speculation_.note_script_steps(steps_left_ - std::min(steps_left_, steps_left));
   }
 
   StateHost& host_;
-  Rehearsal& rehearsal_;
+  Speculation& speculation_;
   uint64_t steps_left_ = 0;
 };
 
@@ -450,9 +451,10 @@ script::Outcome run_as_granted(Execution& x, const ScriptTerms::Grant& grant,
                                const script::Invocation& invocation, StateHost& host) {
   using enum script::Ending;
   if (grant.stopped) return {grant.killed ? killed : out_of_steps, {}, 0};
-  Rehearsal* rehearsal = x.context().rehearsal;
-  script::Outcome outcome = rehearsal == nullptr ? script::run(invocation, host)
-                                                 : RehearsedHost(host, *rehearsal).run(invocation);
+  Speculation* speculation = x.context().speculation;
+  script::Outcome outcome = speculation == nullptr
+                                ? script::run(invocation, host)
+                                : SpeculativeHost(host, *speculation).run(invocation);
   if (x.executor() != nullptr)
     x.executor()->script_terms().note(grant, outcome.steps, outcome.ending == out_of_steps);
   return outcome;
@@ -504,13 +506,13 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   invocation.seed = x.chance().value_or(0);
   invocation.time_ms = x.executor() != nullptr ? x.now_ms() : current_ms(x);
   StateHost host(x, !read_only_command && !no_writes, allow_oom);
-  Rehearsal* rehearsal = x.context().rehearsal;
+  Speculation* speculation = x.context().speculation;
   const script::Outcome outcome = run_as_granted(x, grant, invocation, host);
   const bool starts_again = grant.sets_aside && outcome.ending == script::Ending::out_of_steps;
   const bool exceeded = outcome.ending != script::Ending::answered;
   const bool left_state = outcome.ending == script::Ending::changed_library ||
                           outcome.ending == script::Ending::changed_cjson;
-  if (rehearsal == nullptr || !rehearsal->steps_to_guess())
+  if (speculation == nullptr || !speculation->steps_to_guess())
     budget.note(outcome.steps, exceeded && !host.left_group() && !starts_again && !left_state);
   if (!exceeded) x.reply().share(outcome.reply);
   // In a transaction the reply may have less room than the script had for it.

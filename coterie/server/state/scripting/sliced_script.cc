@@ -7,9 +7,9 @@
 #include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/executor.h"
-#include "coterie/server/state/scripting/dry_run.h"
 #include "coterie/server/state/scripting/function_stats.h"
 #include "coterie/server/state/scripting/long_scripts.h"
+#include "coterie/server/state/scripting/script_speculation.h"
 
 namespace coterie::state {
 

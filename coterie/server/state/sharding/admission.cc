@@ -78,8 +78,8 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
                                            const CommandDefinition& command,
                                            const CommandView& request,
                                            std::span<const std::string_view> args) {
-  if (command.number == number::rehearse || command.number == number::budget_report ||
-      command.number == number::read_part || command.number == number::dry_run ||
+  if (command.number == number::speculate || command.number == number::budget_report ||
+      command.number == number::read_part || command.number == number::speculate_on_copy ||
       command.number == probe_group_number)
     return std::nullopt;
   Scope scope;
@@ -121,22 +121,22 @@ bool unchanged_in_group(const StateData& state, const Guard& guard) {
   return unchanged(state, guard);
 }
 
-GuardVerdict judge_guards(const StateData& state, std::span<const Guard> guards) {
+GuardOutcome judge_guards(const StateData& state, std::span<const Guard> guards) {
   const Revision arrived = state.shard != nullptr ? state.shard->slots_arrived : Revision();
-  GuardVerdict verdict = GuardVerdict::holds;
+  GuardOutcome verdict = GuardOutcome::holds;
   for (const Guard& guard : guards) {
     if (unchanged_in_group(state, guard)) continue;
     if (!state.has(Feature::exact_watches) || changed(state, guard, arrived))
-      return GuardVerdict::fails;
-    verdict = GuardVerdict::in_doubt;
+      return GuardOutcome::fails;
+    verdict = GuardOutcome::in_doubt;
   }
   return verdict;
 }
 
-GuardVerdict judge_guards(const StateData& state, const Payload& guards) {
-  if (guards.empty()) return GuardVerdict::holds;
+GuardOutcome judge_guards(const StateData& state, const Payload& guards) {
+  if (guards.empty()) return GuardOutcome::holds;
   const auto decoded = decode_guards(guards.view());
-  return decoded ? judge_guards(state, *decoded) : GuardVerdict::fails;
+  return decoded ? judge_guards(state, *decoded) : GuardOutcome::fails;
 }
 
 Payload encode_recent_creations(const StateData& state) {

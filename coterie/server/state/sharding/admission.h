@@ -38,8 +38,8 @@ bool script_may_call(const StateData& state, const CommandDefinition& command,
 // As unchanged() in data/transaction.h, for a key that may have come from another group.
 bool unchanged_in_group(const StateData& state, const Guard& guard);
 // These two also work without state.shard. Below feature level 19, a guard that is in doubt fails.
-GuardVerdict judge_guards(const StateData& state, std::span<const Guard> guards);
-GuardVerdict judge_guards(const StateData& state, const Payload& guards);  // empty: there are none
+GuardOutcome judge_guards(const StateData& state, std::span<const Guard> guards);
+GuardOutcome judge_guards(const StateData& state, const Payload& guards);  // empty: there are none
 // For a handover: the source tells which keys it has lately created, and the target learns it after
 // their keys. If it is told nothing, it knows nothing of their past.
 Payload encode_recent_creations(const StateData& state);

@@ -89,7 +89,7 @@ Reply set_shares(StateData& state, const BudgetShares& shares) {
   budget.shares = shares;
   if (!state.has(Feature::bounded_outboxes)) budget.shares.groups_on_node = 0;
   if (state.steady_ms() - claim_lifetime_ms > budget.claimed_at_ms) budget.end_claim();
-  // Other groups have been free to take the room of a claim that has ended since the survey.
+  // Other groups have been free to take the room of a claim that has ended since the usage poll.
   if (shares.claims_ended != budget.claims_ended)
     budget.shares.claim_seen = budget.shares.claim_granted = 0;
   return reply_integer(1);

@@ -1,4 +1,4 @@
-// A group's side of a survey: what it tells of its memory, and how it takes its new shares
+// A group's side of a usage poll: what it tells of its memory, and how it takes its new shares
 // (data/group_budget.h). The wire forms are format (docs/formats/room.md).
 #pragma once
 
@@ -61,7 +61,7 @@ BudgetReport report_budget(const StateData& state);
 Payload encode(const BudgetReport& report);
 std::optional<BudgetReport> decode_budget_report(const Payload& bytes);
 
-// Takes them unless it has some from a later survey.
+// Takes them unless it has some from a later usage poll.
 Reply set_shares(StateData& state, const BudgetShares& shares);
 
 // For snapshots and digests: the GroupBudget, the reservations, and the sweep of expired keys.

@@ -6,7 +6,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/digest.h"
 #include "coterie/base/random.h"
-#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 
 namespace coterie::state {
 
@@ -123,7 +123,7 @@ uint64_t LockTable::oldest_acknowledged() const {
     const bool has_slots =
         !one.locks.slots.empty() && one.locks.slots[0].first < slots && !one.shared;
     if ((has_keys || has_slots) &&
-        !(one.is_staged() && decode_staged_part(one.parts).steps.empty()))
+        !(one.is_prepared() && decode_prepared_part(one.parts).steps.empty()))
       oldest = oldest == 0 ? one.clock : std::min(oldest, one.clock);
   }
   return oldest;
@@ -145,19 +145,20 @@ std::vector<const GroupTransaction*> LockTable::rivals(const LockSet& wanted) co
   return found;
 }
 
-std::optional<LockTable::Barrier> LockTable::barrier(const LockSet& wanted, uint64_t rank) const {
+std::optional<LockTable::Barrier> LockTable::barrier(const LockSet& wanted,
+                                                     uint64_t timestamp) const {
   if (!wanted.slots.empty()) return Barrier{};
   uint64_t highest = 0;
   const GroupTransaction* unranked = nullptr;
   for (const GroupTransaction* other : rivals(wanted)) {
     // One that a resolver has counted may wait for a group that is down.
     if (other->counted || !other->locks.slots.empty()) return Barrier{};
-    if (other->is_staged()) continue;
-    if (other->lock_rank == 0) unranked = other;
-    highest = std::max(highest, other->lock_rank);
+    if (other->is_prepared()) continue;
+    if (other->lock_timestamp == 0) unranked = other;
+    highest = std::max(highest, other->lock_timestamp);
   }
   if (unranked != nullptr) return Barrier{.holder = hash_of_attempt(unranked->id)};
-  return highest >= rank ? std::optional(Barrier{highest}) : std::nullopt;
+  return highest >= timestamp ? std::optional(Barrier{highest}) : std::nullopt;
 }
 
 std::vector<TransactionId> LockTable::waiting() const {

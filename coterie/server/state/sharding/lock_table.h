@@ -57,12 +57,12 @@ struct GroupTransaction {
   Payload parts = {};    // of a committed one: those of the other groups (encode_parts)
   uint64_t clock = 0;    // the group's clock for feeds at its last Lock
   bool shared = false;   // as in Lock
-  // Of a staged one (staging.h). It has no home, and its `parts` are a StagedPart.
-  uint64_t rank = 0;
-  bool counted = false;    // by a resolver
-  uint64_t lock_rank = 0;  // Lock::rank
+  // Of a prepared one (parallel_commit.h). It has no home, and its `parts` are a PreparedPart.
+  uint64_t timestamp = 0;
+  bool counted = false;         // by a resolver
+  uint64_t lock_timestamp = 0;  // Lock::timestamp
 
-  bool is_staged() const { return rank != 0; }
+  bool is_prepared() const { return timestamp != 0; }
 
   static constexpr size_t wire_fields_min = 12;
 };
@@ -82,13 +82,13 @@ class LockTable {
   uint64_t oldest_acknowledged() const;
   // Those that hold one of these names, or wait for one. A transaction may come more than once.
   std::vector<const GroupTransaction*> rivals(const LockSet& wanted) const;
-  // Why a Lock of this rank must not wait for `wanted`. None: it may, because its rivals are staged or have
-  // lower ranks, and so none of them can come to wait for it.
+  // Why a Lock of this timestamp must not wait for `wanted`. None: it may, because its rivals are prepared or have
+  // earlier timestamps, and so none of them can come to wait for it.
   struct Barrier {
-    uint64_t rank = 0;    // the highest of a rival. 0: some have none, so no rank would do
-    uint64_t holder = 0;  // then a hash of the last of those. 0: one of them may stay for long
+    uint64_t timestamp = 0;  // the highest of a rival. 0: some have none, so no timestamp would do
+    uint64_t holder = 0;     // then a hash of the last of those. 0: one of them may stay for long
   };
-  std::optional<Barrier> barrier(const LockSet& wanted, uint64_t rank) const;
+  std::optional<Barrier> barrier(const LockSet& wanted, uint64_t timestamp) const;
   // In their order of arrival.
   std::vector<TransactionId> waiting() const;
   // Keys that expire after this time must not be removed, because a holder may still see them.

@@ -78,7 +78,7 @@ Reply run_seal(StateData& state, const Seal& seal) {
   for (const OnceStep& one : seal.numbers) {
     if (one.client.empty() || one.number > INT64_MAX || !is_reply_of_seal(one.reply))
       return reply_error(malformed_names);
-    Reply reply = verdict_on(state, {true, one.client, one.number}).reply;
+    Reply reply = name_answer_to(state, {true, one.client, one.number}).reply;
     if (reply.empty()) {
       reply = Payload::copy_of(one.reply.view());
       state.once.keep(one.client, one.number, reply, state.steady_ms(), retention_in_group(state));
@@ -158,7 +158,7 @@ std::optional<Locked::Outcome> refusal_of_names(const StateData& state, const Lo
   return std::nullopt;
 }
 
-NameVerdict verdict_on(StateData& state, const NameQuestion& question) {
+NameAnswer name_answer_to(StateData& state, const NameQuestion& question) {
   if (!question.is_once) {
     const FenceTable::Threshold least = state.fences.threshold(question.name);
     return {{}, least.token, least.seen};
@@ -173,7 +173,7 @@ NameVerdict verdict_on(StateData& state, const NameQuestion& question) {
   return {};
 }
 
-void assume_verdict(StateData& scratch, const NameQuestion& question, const NameVerdict& verdict) {
+void assume_answer(StateData& scratch, const NameQuestion& question, const NameAnswer& verdict) {
   if (!question.is_once) return scratch.fences.assume(question.name, {verdict.token, verdict.seen});
   const int64_t now_ms = scratch.steady_ms();
   if (!verdict.reply.empty() &&

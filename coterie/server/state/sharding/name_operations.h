@@ -15,9 +15,9 @@ std::optional<Reply> run_name_operation(StateData& state, const Operation& opera
 // Why the group cannot speak for the names of this Lock. None: it can.
 std::optional<Locked::Outcome> refusal_of_names(const StateData& state, const Lock& lock);
 // Counts as a use of the client.
-NameVerdict verdict_on(StateData& state, const NameQuestion& question);
-// Makes a state without shards, on which a transaction is rehearsed, give the same verdict.
-void assume_verdict(StateData& scratch, const NameQuestion& question, const NameVerdict& verdict);
+NameAnswer name_answer_to(StateData& state, const NameQuestion& question);
+// Makes a state without shards, on which a transaction is executed speculatively, give the same decision.
+void assume_answer(StateData& scratch, const NameQuestion& question, const NameAnswer& verdict);
 
 // `voided`: the control group's ShardState::voided_numbers. False: it is malformed.
 bool install_voided_numbers(StateData& state, const Payload& voided);

@@ -22,7 +22,7 @@ struct NameQuestion {
     return std::tie(is_once, name, number) < std::tie(other.is_once, other.name, other.number);
   }
 };
-struct NameVerdict {
+struct NameAnswer {
   Payload reply = {};  // what ONCE answers without executing its command; empty: it executes it
   uint64_t token = 0;  // both as in FenceTable::Threshold
   bool seen = false;
@@ -30,7 +30,7 @@ struct NameVerdict {
 
   static constexpr size_t wire_fields_min = 3;
 
-  bool operator==(const NameVerdict&) const = default;
+  bool operator==(const NameAnswer&) const = default;
 };
 
 }  // namespace coterie::state

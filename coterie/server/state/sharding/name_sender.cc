@@ -55,22 +55,22 @@ bool is_valid_client(const ClientRecord& client) {
 
 }  // namespace
 
-void NameSender::begin_round(const StateData& source) {
-  COTERIE_ASSERT(round_ended());
+void NameSender::begin_iteration(const StateData& source) {
+  COTERIE_ASSERT(iteration_ended());
   before_ = std::exchange(after_, Tables{source.once, source.fences});
   steady_ms_ = source.steady_ms();
   part_ = Part::clients;
-  round_work_ = 0;
+  iteration_work_ = 0;
 }
 
 Payload NameSender::next(size_t work_max) {
   PayloadBuilder no_edits;
   EditWriter work(no_edits, work_max);
   NameRecords records{steady_ms_};
-  for (; !round_ended() && add_part(records, work); at_ = {})
+  for (; !iteration_ended() && add_part(records, work); at_ = {})
     part_ = static_cast<Part>(static_cast<int>(part_) + 1);
-  if (round_ended()) before_ = {};
-  round_work_ += work.work();
+  if (iteration_ended()) before_ = {};
+  iteration_work_ += work.work();
   const bool is_empty = records.clients.empty() && records.retired.empty() &&
                         records.fences.empty() && records.families.empty();
   return is_empty ? Payload() : to_wire(records);
@@ -185,7 +185,8 @@ bool merge_names(StateData& into, const Payload& piece) {
 
 void merge_all_names(StateData& into, const StateData& from) {
   NameSender sender;
-  for (sender.begin_round(from); !sender.round_ended();) merge_names(into, sender.next(1u << 20));
+  for (sender.begin_iteration(from); !sender.iteration_ended();)
+    merge_names(into, sender.next(1u << 20));
 }
 
 }  // namespace coterie::state

@@ -1,6 +1,6 @@
 // A NameSender makes the pieces that merge one group's tables of ONCE and FENCE into another's
-// (requests/name_records.h). Like a SlotSender it works in rounds: each freezes the tables, and sends what
-// has been added since the round before.
+// (requests/name_records.h). Like a SlotSender it works in iterations: each freezes the tables, and sends what
+// has been added since the iteration before.
 //
 // It sends whole tables, because most records are fingerprints, which do not tell their slot.
 #pragma once
@@ -17,12 +17,12 @@ namespace coterie::state {
 
 class NameSender {
  public:
-  void begin_round(const StateData& source);  // REQUIRES: round_ended()
+  void begin_iteration(const StateData& source);  // REQUIRES: iteration_ended()
   // The next piece, after about `work_max` of work (work_budget.h). It may be empty, and one large reply
   // can make it larger. REQUIRES: work_max > 0
   Payload next(size_t work_max);
-  bool round_ended() const { return part_ == Part::end; }
-  uint64_t round_work() const { return round_work_; }
+  bool iteration_ended() const { return part_ == Part::end; }
+  uint64_t iteration_work() const { return iteration_work_; }
 
  private:
   enum class Part : uint8_t { clients, retired, named, fences, families, shared_family, end };
@@ -41,7 +41,7 @@ class NameSender {
   int64_t steady_ms_ = 0;
   Part part_ = Part::end;
   TreePosition at_, reply_at_;
-  uint64_t round_work_ = 0;
+  uint64_t iteration_work_ = 0;
 };
 
 // False: the piece is malformed, and nothing has changed.

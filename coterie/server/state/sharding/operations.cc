@@ -7,7 +7,7 @@ namespace coterie::state {
 
 Payload encode(const RoutedHeader& header) { return to_wire(header); }
 Payload encode(const Operation& operation) { return to_wire(operation); }
-Payload encode(const Rehearse& rehearse) { return to_wire(rehearse); }
+Payload encode(const Speculate& speculate) { return to_wire(speculate); }
 Payload encode(const ShardMap& map) { return to_wire(map); }
 
 template <class Request>
@@ -17,7 +17,7 @@ std::optional<Request> decode_request(const Payload& bytes) {
 }
 template std::optional<RoutedHeader> decode_request(const Payload&);
 template std::optional<Operation> decode_request(const Payload&);
-template std::optional<Rehearse> decode_request(const Payload&);
+template std::optional<Speculate> decode_request(const Payload&);
 template std::optional<ShardMap> decode_request(const Payload&);
 
 std::optional<Operation> operation_of(const CommandView& request) {
@@ -37,7 +37,7 @@ template Reply encode_answer(const Locked&);
 template Reply encode_answer(const BudgetOffer&);
 template Reply encode_answer(const Decision&);
 template Reply encode_answer(const Sealed&);
-template Reply encode_answer(const Rehearsed&);
+template Reply encode_answer(const Speculated&);
 template Reply encode_answer(const Crossed&);
 
 template <class Answer>
@@ -51,7 +51,7 @@ template std::optional<BudgetOffer> decode_answer(const Reply&);
 template std::optional<Sealed> decode_answer(const Reply&);
 template std::optional<Decision> decode_answer(const Reply&);
 template std::optional<Crossed> decode_answer(const Reply&);
-template std::optional<Rehearsed> decode_answer(const Reply&);
+template std::optional<Speculated> decode_answer(const Reply&);
 
 Payload encode_parts(const std::vector<Part>& parts) { return to_wire(parts); }
 

@@ -26,13 +26,13 @@ namespace number {
 // Args: a RoutedHeader, then the commands, one encoding (batch.h) after the other.
 inline constexpr uint16_t routed = 1800;
 inline constexpr uint16_t shard_operation = 1801;  // args: an Operation
-inline constexpr uint16_t rehearse = 1802;         // a read. Args: a Rehearse
+inline constexpr uint16_t speculate = 1802;        // a read. Args: a Speculate
 // A read that never stands in the log. Args: a key. The reply is null, or its idle seconds and its
 // frequency, as the leader has counted them.
 inline constexpr uint16_t key_usage = 1803;
 inline constexpr uint16_t read_part = 1835;  // a read. Args: a ReadPart (read_part.h)
-// As `rehearse`, but the leader answers without confirming that it still leads.
-inline constexpr uint16_t dry_run = 1840;
+// As `speculate`, but the leader answers without confirming that it still leads.
+inline constexpr uint16_t speculate_on_copy = 1840;
 inline constexpr uint16_t budget_report = 1845;  // likewise, without arguments: budget_report.h
 }  // namespace number
 
@@ -66,8 +66,8 @@ struct RoutedHeader {
   std::vector<std::string> scripts = {};  // sources for EVALSHA, which the group loads first
   bool scripts_complete = false;          // it answers NOSCRIPT for any other script that it lacks
   std::optional<int64_t> deadline_ms = {};  // of a blocking command that has waited before
-  bool surveyed = false;  // the groups have been surveyed since its first command arrived
-  ToldTime told = {};     // the latest that a client of the sending node has got
+  bool usage_polled = false;  // the groups have been polled since its first command arrived
+  ToldTime told = {};         // the latest that a client of the sending node has got
   std::optional<PopTerms> pop = {};
 
   static constexpr size_t wire_fields_min = 5;
@@ -85,9 +85,9 @@ enum class Refusal : uint8_t {
   behind,        // the group needs the catalog
   needs_script,  // the group lacks a script that EVALSHA names
   unrouted,  // it came straight to the control group, from a node that did not know of the shards
-  interrupted,   // it was waiting (BLPOP) when one of its keys was locked or moved
-  needs_survey,  // it is in doubt whether there is room for it (budget_check.h)
-  drained,       // the keys that its PopTerms name have no element for it
+  interrupted,       // it was waiting (BLPOP) when one of its keys was locked or moved
+  needs_usage_poll,  // it is in doubt whether there is room for it (budget_check.h)
+  drained,           // the keys that its PopTerms name have no element for it
 };
 
 struct RoutedOutcome {
@@ -150,7 +150,7 @@ struct WaitingEntries {
 // From level 13 on a transaction asks for room with its locks (reservations.h).
 struct BudgetRequest {
   BudgetUse reserve = {};
-  bool surveyed = false;              // as in RoutedHeader
+  bool usage_polled = false;          // as in RoutedHeader
   BudgetUse reserved_elsewhere = {};  // by this transaction
 
   bool operator==(const BudgetRequest&) const = default;
@@ -158,7 +158,7 @@ struct BudgetRequest {
 // Unless it is granted, nothing is reserved and the other fields are empty. What it says is used includes
 // the other groups, and the reservations of other transactions.
 struct BudgetOffer {
-  enum class Outcome : uint8_t { granted, needs_survey, refused };
+  enum class Outcome : uint8_t { granted, needs_usage_poll, refused };
   Outcome outcome = Outcome::granted;
   uint64_t allowed = 0;  // beyond what is reserved, for all locks of the transaction in this group
   BudgetUse used = {};   // of maxmemory and of the quotas
@@ -192,7 +192,7 @@ struct Lock {
   std::vector<NameQuestion> questions = {};  // about some of `names`
   ToldTime told = {};                        // as in RoutedHeader
   bool tells_seen = false;                   // a shared one sends Locked::seen back
-  uint64_t rank = 0;  // not 0: it waits only if it meets no LockTable::Barrier
+  uint64_t timestamp = 0;  // not 0: it waits only if it meets no LockTable::Barrier
 
   static constexpr size_t wire_fields_min = 19;
 };
@@ -221,7 +221,7 @@ struct Locked {
   Fetched fetched = {};
   SlotRanges owned = {};     // if `all` were asked for
   std::string no_room = {};  // the error for commands that add data to these keys; empty: they may
-  uint64_t catalog = 0;      // the group's version, which the rehearsal must not be behind
+  uint64_t catalog = 0;      // the group's version, which the speculation must not be behind
   uint64_t clock = 0;
   uint64_t feeds_version = 0;  // as `catalog`, for the rules of the feeds
   Payload feed_rules = {};     // if `slots` were asked for
@@ -229,10 +229,10 @@ struct Locked {
   // One more than the version of the prefix rules, if `all` or names were asked for. 0 below level 13.
   uint64_t prefix_rules = 0;
   Payload budget = {};  // a BudgetOffer in place of `no_room`, if the Lock has asked for room
-  std::vector<NameVerdict> verdicts = {};  // on the questions
+  std::vector<NameAnswer> name_answers = {};  // on the questions
   int64_t told_us = 0;
-  // Only for a Lock with a rank. If it is `busy`, these two are of its LockTable::Barrier.
-  uint64_t rank = 0, holder = 0;
+  // Only for a Lock with a timestamp. If it is `busy`, these two are of its LockTable::Barrier.
+  uint64_t timestamp = 0, holder = 0;
   bool has_waited = false;
   bool may_expire = false;       // if it `wakes`: one of the keys has a deadline
   bool guards_in_doubt = false;  // they do not hold, but no key is known to have changed
@@ -241,13 +241,13 @@ struct Locked {
   static constexpr size_t wire_fields_min = 14;
 };
 
-// A command that runs at the owner of its keys exactly as it has in the rehearsal.
+// A command that runs at the owner of its keys exactly as it has in the speculation.
 struct CommandStep {
   Payload command = {};
   int64_t time_ms = 0;
   Revision revision = {};  // the counter before it
   uint64_t chance = 0;
-  uint64_t reply_hash = 0;  // of the rehearsal's reply
+  uint64_t reply_hash = 0;  // of the speculation's reply
   bool imported = false;    // it is of COTERIE IMPORT, and sees expired keys
 
   static constexpr size_t wire_fields_min = 5;
@@ -411,7 +411,7 @@ struct Forget {
   std::vector<TransactionId> ids = {};
 };
 
-// Makes a CommandStep of a dry run a crossing (crossing.h), which changes nothing. Its reply is Crossed.
+// Makes a CommandStep of a speculative run a crossing (crossing.h), which changes nothing. Its reply is Crossed.
 struct Crossing {
   uint32_t position = 0;  // among the steps
   Payload lent = {};      // the records of its keys in other groups
@@ -426,14 +426,14 @@ struct Crossed {
 };
 
 // What a tried step does to memory. Whether the limits allow that is up to the coordinator.
-struct DryRunGrowth {
+struct SpeculativeGrowth {
   BudgetUse growth = {};
   uint64_t asked_bytes = 0;  // of Execution::may_grow()
   bool over_budget = false;  // it has failed for that
 };
 
-// A read for a transaction that holds its locks. The answer is Rehearsed.
-struct Rehearse {
+// A read for a transaction that holds its locks. The answer is Speculated.
+struct Speculate {
   TransactionId id;
   uint32_t locks = 0;                  // how many of its Lock operations the group has granted
   std::vector<std::string> keys = {};  // to be fetched
@@ -441,7 +441,7 @@ struct Rehearse {
   std::vector<Step> steps = {};  // to be tried on a copy of the state
   bool lists_outboxes = false;   // it asks only for these, and needs no transaction
   bool divisible = false;  // the steps are of separate commands, so large replies may be refused
-  // From level 13 on (dry_run_copies.h). The steps are tried on the copy of this name; 0: on a new one. If
+  // From level 13 on (speculation_copies.h). The steps are tried on the copy of this name; 0: on a new one. If
   // that copy is not there, no step is answered.
   uint64_t continues = 0;
   uint64_t keep_as = 0;  // not 0: the name under which it is kept after the certain steps
@@ -454,12 +454,12 @@ struct Rehearse {
 
   static constexpr size_t wire_fields_min = 13;
 };
-struct Rehearsed {
+struct Speculated {
   bool holds_locks = false;  // false: not on this replica, or not any more
   Fetched fetched = {};
   std::vector<Payload> replies = {};  // one for each step
   std::vector<WaitingEntries> outboxes = {};
-  std::vector<DryRunGrowth> growth = {};  // one for each reply, if there is a budget
+  std::vector<SpeculativeGrowth> growth = {};  // one for each reply, if there is a budget
   // With the outboxes: the group's clock for feeds, and LockTable::oldest_acknowledged().
   uint64_t clock = 0;
   uint64_t oldest_lock = 0;
@@ -514,7 +514,7 @@ struct Retire {
   GroupId group;
 };
 
-// From level 13 on. The answer is 1, or 0 if the group has shares from a later survey.
+// From level 13 on. The answer is 1, or 0 if the group has shares from a later usage poll.
 struct SetShares {
   BudgetShares shares;
 };
@@ -569,7 +569,7 @@ using Operation = std::variant<Lock, Commit, Abort, Finish, Forget, Await, SetCa
 
 Payload encode(const RoutedHeader& header);
 Payload encode(const Operation& operation);
-Payload encode(const Rehearse& rehearse);
+Payload encode(const Speculate& speculate);
 Payload encode(const ShardMap& map);
 template <class Request>  // one of these four
 std::optional<Request> decode_request(const Payload& bytes);
@@ -577,7 +577,7 @@ std::optional<Request> decode_request(const Payload& bytes);
 std::optional<Operation> operation_of(const CommandView& request);
 
 inline bool is_shard_answer(const Reply& reply) { return !reply.empty() && reply.data()[0] == '@'; }
-template <class Answer>  // RoutedOutcome, Locked, Decision or Rehearsed
+template <class Answer>  // RoutedOutcome, Locked, Decision or Speculated
 Reply encode_answer(const Answer& answer);
 // None: it is another reply, such as an error.
 template <class Answer>

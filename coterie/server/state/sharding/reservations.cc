@@ -25,7 +25,7 @@ bool is_under_lock(const Quota& quota, const Lock& lock) {
          });
 }
 
-// A survey may have seen what this transaction has reserved in other groups, which must not count twice.
+// A usage poll may have seen what this transaction has reserved in other groups, which must not count twice.
 uint64_t used_elsewhere(const BudgetShare& share, int64_t own_reserved) {
   return share.elsewhere - std::min(share.reserved_elsewhere, static_cast<uint64_t>(own_reserved));
 }
@@ -35,12 +35,12 @@ uint64_t left_of_grant(const BudgetShare& share, uint64_t limit, uint64_t own) {
   return share.limit == limit ? bytes_above(share.grant, own) : 0;
 }
 
-// Whether the commands fit was judged in a rehearsal, and will be again. This is about the grants.
+// Whether the commands fit was judged in a speculation, and will be again. This is about the grants.
 BudgetOffer::Outcome try_to_reserve(StateData& state, const TransactionId& id,
                                     const BudgetRequest& request) {
   const BudgetUse growth = request.reserve.gains();
   if (growth.bytes == 0 && growth.quotas.empty()) return BudgetOffer::Outcome::granted;
-  BudgetCheck check(state, {.surveyed = request.surveyed});
+  BudgetCheck check(state, {.usage_polled = request.usage_polled});
   const bool fits =
       check.admits(true, 0) && check.allows_growth(true, static_cast<uint64_t>(growth.bytes));
   if (state.quotas != nullptr) {
@@ -50,7 +50,7 @@ BudgetOffer::Outcome try_to_reserve(StateData& state, const TransactionId& id,
   }
   // A granted claim stays until the commit, since another group may still make the attempt fail.
   if (!fits) check.update_claim();
-  if (check.in_doubt()) return BudgetOffer::Outcome::needs_survey;
+  if (check.in_doubt()) return BudgetOffer::Outcome::needs_usage_poll;
   if (!fits) return BudgetOffer::Outcome::refused;
   reserve_budget(state, id, growth);
   return BudgetOffer::Outcome::granted;

@@ -2,7 +2,7 @@
 // transaction's locks.
 //
 // Growth that is known is *reserved*: it counts against every limit as if the data were there. A
-// transaction that is still to be rehearsed gets an *allowance* instead, a small part of the group's
+// transaction that is still to be executed speculatively gets an *allowance* instead, a small part of the group's
 // grants. That is only a guess, so no command is refused for it.
 #pragma once
 

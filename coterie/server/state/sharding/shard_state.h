@@ -47,7 +47,7 @@ struct ShardState {
   uint64_t epoch = 0;                 // see Abort
   // When slots last arrived. Below level 19 it is not known which of their keys came and went before.
   Revision slots_arrived;
-  // Steps whose reply differed from the rehearsal's. Anything but 0 is a bug.
+  // Steps whose reply differed from the speculation's. Anything but 0 is a bug.
   uint64_t mismatches = 0;
   bool retired = false;  // see Retire
   LockTable locks;

@@ -37,7 +37,7 @@ struct Transfer {
   uint64_t round(const Keyspace& source, size_t piece_max = 1 << 18,
                  const std::function<void()>& meanwhile = {}) {
     uint64_t bytes = 0;
-    for (sender.begin_round(source); !sender.round_ended();) {
+    for (sender.begin_iteration(source); !sender.iteration_ended();) {
       const size_t allowed = 1 + random.below(piece_max);
       const Payload piece = sender.next(allowed);
       EXPECT_LE(piece.size(), allowed);
@@ -303,7 +303,7 @@ TEST(SlotImport, SendsOnlyWhatHasChangedInALargeValue) {
     const uint64_t bytes = transfer.round(source.keyspace());
     EXPECT_GT(bytes, 0u);
     EXPECT_LT(bytes, 8'500u);  // two blocks of a string
-    EXPECT_LT(transfer.sender.round_work(), 128u << 10);
+    EXPECT_LT(transfer.sender.iteration_work(), 128u << 10);
     EXPECT_EQ(transfer.arrived().digest(), source.keyspace().digest());
   }
 }
@@ -490,7 +490,7 @@ TEST(SlotImport, FailsForGoodAtAKeyOfAnotherSlot) {
   Keyspace source;
   source.put(0, KeyPlace("a"), "1", Revision(1), no_deadline);
   SlotSender sender(SlotSet().set());
-  sender.begin_round(source);
+  sender.begin_iteration(source);
   Transfer transfer(SlotSet().set().reset(key_slot("a")));
   EXPECT_TRUE(is_error(import_records(transfer.target, {transfer.import, 1, sender.next(1'000)})));
   transfer.restart_target_from_snapshot();
@@ -501,9 +501,9 @@ TEST(SlotImport, EditsAreAsDocumented) {
   Keyspace source;
   source.put(0, KeyPlace("a"), "hi", Revision(7), no_deadline);
   SlotSender sender(SlotSet().set());
-  sender.begin_round(source);
+  sender.begin_iteration(source);
   std::string edits = sender.next(1'000).text();
-  sender.begin_round(Keyspace());
+  sender.begin_iteration(Keyspace());
   edits += sender.next(1'000).text();
   EXPECT_EQ(edits, documented_example("shards.md", "### An example of edits"));
 }

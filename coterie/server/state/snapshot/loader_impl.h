@@ -51,7 +51,7 @@ struct SnapshotLoader::Impl {
   OnceClient client;
   uint64_t replies_missing = 0;
   uint64_t last_session = 0, last_waiter = 0, once_uses = 0;
-  std::optional<Offer> offer;  // for the next waiter
+  std::optional<ElementReservation> reservation;  // for the next waiter
 
   Result<void> frames(std::string_view& bytes);
   Result<void> frame(std::string_view whole);
@@ -73,7 +73,7 @@ struct SnapshotLoader::Impl {
   Result<void> take_session(FrameReader& in);
   Result<void> take_kept_replies(FrameReader& in);
   Result<void> take_late_reply(FrameReader& in);
-  Result<void> take_offer(FrameReader& in);
+  Result<void> take_reservation(FrameReader& in);
   Result<void> take_waiter(FrameReader& in);
   Result<void> take_once_client(FrameReader& in);
   Result<void> take_once_reply(FrameReader& in);

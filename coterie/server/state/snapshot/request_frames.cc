@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/format/offers.h"
+#include "coterie/server/state/format/element_reservations.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/snapshot/loader_impl.h"
 
@@ -61,16 +61,16 @@ Result<void> SnapshotLoader::Impl::complete_session() {
   return {};
 }
 
-Result<void> SnapshotLoader::Impl::take_offer(FrameReader& in) {
+Result<void> SnapshotLoader::Impl::take_reservation(FrameReader& in) {
   const auto until_ms = in.get<int64_t>();
   const std::string_view key = in.get_bytes();
-  offer = Offer{Bytes(key), Bytes(in.get_bytes()), until_ms};
+  reservation = ElementReservation{Bytes(key), Bytes(in.get_bytes()), until_ms};
   return {};
 }
 
 Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
   Waiter waiter;
-  waiter.offer = std::exchange(offer, std::nullopt);
+  waiter.reservation = std::exchange(reservation, std::nullopt);
   waiter.id = in.get<uint64_t>();
   waiter.session = SessionId(in.get<uint64_t>());
   waiter.number = in.get<uint64_t>();
@@ -86,7 +86,7 @@ Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
       definition != nullptr && definition->has(flag_blocking) && state.shard != nullptr;
   if (of == nullptr || waiter.number > of->last_applied || definition == nullptr ||
       (definition->kind != CommandClass::blocking && !waits_in_group) ||
-      (waiter.offer && definition->kind != CommandClass::blocking) ||
+      (waiter.reservation && definition->kind != CommandClass::blocking) ||
       command->size_bytes() != waiter.command.size() ||
       !arity_fits(*definition, size_t{command->argc()} + 1)) {
     return std::unexpected(malformed("a malformed waiting request"));

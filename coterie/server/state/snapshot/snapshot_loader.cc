@@ -121,7 +121,8 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
     return std::unexpected(malformed("a key cut short"));
   if (replies_missing > 0 && kind != FrameKind::once_reply)
     return std::unexpected(malformed("a ONCE client cut short"));
-  if (offer && kind != FrameKind::waiter) return std::unexpected(malformed("an offer to nobody"));
+  if (reservation && kind != FrameKind::waiter)
+    return std::unexpected(malformed("an offer to nobody"));
   const bool of_session = kind == FrameKind::kept_reply || kind == FrameKind::late_reply;
   if (session_id && !of_session) COTERIE_CHECK(complete_session());
   if (const Index base = parts.awaited()) {
@@ -171,8 +172,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return take_kept_replies(in);
     case FrameKind::late_reply:
       return take_late_reply(in);
-    case FrameKind::offer:
-      return take_offer(in);
+    case FrameKind::reservation:
+      return take_reservation(in);
     case FrameKind::waiter:
       return take_waiter(in);
     case FrameKind::once_client:

@@ -494,11 +494,11 @@ void SnapshotSource::Impl::put_session_replies(FrameWriter& frame, const Session
 void SnapshotSource::Impl::put_waiter(FrameWriter& frame) {
   if (rank == state.waiters.size()) return go_on(Stage::once);
   state.waiters.visit(rank++, [&](const Waiter& waiter) {
-    if (waiter.offer) {
-      frame.begin(FrameKind::offer);
-      frame.put(waiter.offer->until_ms);
-      frame.put_bytes(waiter.offer->key.view());
-      frame.put_bytes(waiter.offer->group.view());
+    if (waiter.reservation) {
+      frame.begin(FrameKind::reservation);
+      frame.put(waiter.reservation->until_ms);
+      frame.put_bytes(waiter.reservation->key.view());
+      frame.put_bytes(waiter.reservation->group.view());
       frame.end();
     }
     frame.begin(FrameKind::waiter);

@@ -53,7 +53,7 @@ class CommandRunner {
     ReplyBuilder reply;
     Execution execution(context, *definition, db, args, reply);
     definition->run(execution);
-    const auto& request = execution.block_request();
+    const auto& request = execution.blocking_request();
     waits = request.has_value();
     wait_deadline_ms = waits ? request->deadline_ms : 0;
     wait_keys.clear();

@@ -15,7 +15,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/command_table.h"
-#include "coterie/server/state/format/offers.h"
+#include "coterie/server/state/format/element_reservations.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/testing/checked_keys.h"
@@ -43,13 +43,13 @@ inline std::string encoded(const std::vector<std::string>& words, uint8_t db = 0
 }
 
 // A block of commands that are encoded already.
-inline std::string block_of(const BlockHeader& about, const std::vector<std::string>& commands) {
+inline std::string block_of(const SectionHeader& about, const std::vector<std::string>& commands) {
   std::string all;
   for (const std::string& command : commands) all += command;
-  BlockHeader header = about;
+  SectionHeader header = about;
   header.count = static_cast<uint32_t>(commands.size());
   PayloadBuilder out;
-  encode_block_header(out, header, all.size());
+  encode_section_header(out, header, all.size());
   out.append(all);
   return std::string(out.view());
 }
@@ -79,7 +79,7 @@ class LogDriver {
   void apply(std::string_view body, EntryKind kind = EntryKind::commands) {
     effects.clear();
     append(body, kind);
-    if (accepts_offers) accept_offers();
+    if (accepts_reservations) accept_reservations();
   }
   // An entry without commands at that log time.
   void stamp(int64_t at_ms) {
@@ -120,28 +120,30 @@ class LogDriver {
   }
   bool acknowledge_all = false;
   // As nodes do whose clients are there, in further entries. Their effects count as those of the last
-  // entry, without the offers and the replies to the acceptances.
-  bool accepts_offers = true;
+  // entry, without the reservations and the replies to the acceptances.
+  bool accepts_reservations = true;
 
  private:
   void append(std::string_view body, EntryKind kind = EntryKind::commands) {
     state.apply(entry_of(state.applied().value + 1, now_ms, body, kind, feature_level), effects);
   }
-  void accept_offers() {
+  void accept_reservations() {
     std::vector<SessionReply>& replies = effects.replies;
-    const auto is_offer = [](const SessionReply& one) { return one.reply.view() == offer_notice; };
+    const auto is_reservation = [](const SessionReply& one) {
+      return one.reply.view() == reservation_notice;
+    };
     while (true) {
-      const auto found = std::ranges::find_if(replies, is_offer);
+      const auto found = std::ranges::find_if(replies, is_reservation);
       if (found == replies.end()) return;
-      const SessionReply offer = *found;  // NOLINT(performance-*): the next line erases it
+      const SessionReply reservation = *found;  // NOLINT(performance-*): the next line erases it
       replies.erase(found);
-      if (!state.session(offer.session)) continue;
-      const uint64_t number = last(offer.session) + 1;
-      append(block_of(
-          {.session = offer.session, .first_number = number},
-          {encoded({"#" + std::to_string(accept_offer_number), std::to_string(offer.number)})}));
+      if (!state.session(reservation.session)) continue;
+      const uint64_t number = last(reservation.session) + 1;
+      append(block_of({.session = reservation.session, .first_number = number},
+                      {encoded({"#" + std::to_string(accept_reservation_number),
+                                std::to_string(reservation.number)})}));
       std::erase_if(replies, [&](const SessionReply& one) {
-        return one.session == offer.session && one.number == number;
+        return one.session == reservation.session && one.number == number;
       });
     }
   }

@@ -67,7 +67,7 @@ class RandomLog {
     const auto sessions = state.sessions_of(NodeId(1 + random_.below(3)));
     if (sessions.empty()) return "";
     const auto view = state.session(sessions[0]);
-    BlockHeader header{.session = sessions[0], .first_number = view->last_applied + 1};
+    SectionHeader header{.session = sessions[0], .first_number = view->last_applied + 1};
     if (random_.chance(0.1))
       header.first_number -= std::min<uint64_t>(header.first_number, random_.below(10));
     if (random_.chance(0.03)) header.first_number += random_.below(3);

@@ -93,15 +93,15 @@ void GroupModel::follow(const state::Operation& operation) {
   follow_part(commit->own);
 }
 
-void GroupModel::follow(const state::Settle& settle) {
+void GroupModel::follow(const state::FinishPrepared& settle) {
   if (state_.data().shard == nullptr) return;
-  for (const state::Verdict& verdict : settle.verdicts) {
-    transaction_ = verdict.id;
+  for (const state::CommitDecision& decision : settle.decisions) {
+    transaction_ = decision.id;
     const state::GroupTransaction* known = state_.data().shard->locks.find(transaction_);
     if (known == nullptr || known->stage != state::GroupTransaction::Stage::holding) continue;
-    if (const auto wrong = others_.staged.judge(verdict)) judge_.fail(*wrong);
-    if (!verdict.commits) continue;
-    const state::Part part = part_of(state::decode_staged_part(known->parts), verdict);
+    if (const auto wrong = others_.prepared.judge(decision)) judge_.fail(*wrong);
+    if (!decision.commits) continue;
+    const state::Part part = part_of(state::decode_prepared_part(known->parts), decision);
     if (others_.settling) others_.settling(part);
     follow_part(part);
   }
@@ -109,11 +109,11 @@ void GroupModel::follow(const state::Settle& settle) {
 
 std::vector<Payload> GroupModel::replies_to(std::vector<state::Step> steps) const {
   const Payload request = state::encode(
-      state::Rehearse{.id = transaction_, .steps = std::move(steps), .budget = UINT64_MAX / 2});
+      state::Speculate{.id = transaction_, .steps = std::move(steps), .budget = UINT64_MAX / 2});
   const std::string_view argument = request.view();
   const Reply reply =
-      state_.read(*state::command_by_number(state::number::rehearse), 0, {&argument, 1});
-  return state::decode_answer<state::Rehearsed>(reply).value().replies;
+      state_.read(*state::command_by_number(state::number::speculate), 0, {&argument, 1});
+  return state::decode_answer<state::Speculated>(reply).value().replies;
 }
 
 std::optional<Reply> GroupModel::read_after_step(size_t db, const model::Words& words) const {
@@ -181,7 +181,7 @@ void GroupModel::follow_command(const state::CommandStep& step, const Payload& r
   const model::Command command =
       model_command(*state::command_by_number(request.command()), request.db(), args);
   if (step.time_ms != 0) set_time(step.time_ms);
-  // Its token was chosen in the rehearsal, and other keys may have got higher ones since.
+  // Its token was chosen in the speculation, and other keys may have got higher ones since.
   const int64_t token = std::exchange(model_.data().token, 0);
   judge_.command(command, as_received(reply.view()));
   model_.data().token = std::max(model_.data().token, token);

@@ -15,7 +15,7 @@
 
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/state.h"
-#include "coterie/tools/trial/checks/staged_transactions.h"
+#include "coterie/tools/trial/checks/prepared_transactions.h"
 #include "coterie/tools/workload/model.h"
 
 namespace coterie::trial {
@@ -44,8 +44,8 @@ struct ModelsOfGroups {
   std::vector<Follower> followers;
   // Is called before a Commit that will succeed, and so before the requests that wait for its keys.
   std::function<void(const state::Commit&)> committing;
-  std::function<void(const state::Part&)> settling;  // likewise for a part that was staged
-  StagedTransactions staged;
+  std::function<void(const state::Part&)> settling;  // likewise for a part that was prepared
+  PreparedTransactions prepared;
 };
 
 class GroupModel {
@@ -67,7 +67,7 @@ class GroupModel {
   void follow_told_time();  // it can raise log time between two requests of an entry
   // The state is about to execute this operation.
   void follow(const state::Operation& operation);
-  void follow(const state::Settle& settle);
+  void follow(const state::FinishPrepared& settle);
   // While a step is judged: what a read would get just after it. Otherwise none.
   std::optional<Reply> read_after_step(size_t db, const workload::model::Words& words) const;
   // A transaction holds the key, or another group has it.

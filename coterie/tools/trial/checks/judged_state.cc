@@ -165,10 +165,10 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   activity_.published.clear();
   for (const model::Key& key : std::exchange(named_, {})) fail(model_.compare(key));
   for (const Waiter& waiter : waiters_) {
-    const state::Offer* offer = offer_to(waiter);
-    if (offer == nullptr && waiter.deadline_ms < now_ms)
+    const state::ElementReservation* reservation = offer_to(waiter);
+    if (reservation == nullptr && waiter.deadline_ms < now_ms)
       fail(fmt::format("{} waits beyond its timeout", describe(waiter.command)));
-    if (offer != nullptr && offer->until_ms < now_ms)
+    if (reservation != nullptr && reservation->until_ms < now_ms)
       fail(fmt::format("the offer to {} does not lapse", describe(waiter.command)));
   }
   if (is_sharded() && state_.data().shard->mismatches != 0)
@@ -196,7 +196,7 @@ void JudgedState::note_requests(const Entry& entry) {
   if (entry.kind != EntryKind::commands) return;
   const Payload body = entry.body();
   std::set<Request> seen;
-  const auto visit = [&](const state::BlockView& block) {
+  const auto visit = [&](const state::SectionView& block) {
     block.each([&](uint64_t number, const state::CommandView& command) {
       // What is sent again under a number that was applied is passed over.
       const auto session = state_.session(block.header().session);
@@ -205,13 +205,13 @@ void JudgedState::note_requests(const Entry& entry) {
       if (is_new && seen.insert(request).second &&
           command.command() == state::number::cancel_request)
         cancellations_.insert(request);
-      coming_.push_back({request, {}, state::staging_operation_of(command)});
+      coming_.push_back({request, {}, state::parallel_commit_operation_of(command)});
       if (command.command() == state::number::shard_operation)
         coming_.back().operation =
             state::decode_request<state::Operation>(Payload::copy_of(command.arg(0)));
     });
   };
-  if (!state::each_block(body.view(), visit)) fail("a block is malformed");
+  if (!state::each_section(body.view(), visit)) fail("a block is malformed");
 }
 
 // The request that is executed next is the first of that number whose turn it is in its session.
@@ -224,7 +224,8 @@ void JudgedState::follow_operation(uint64_t number) {
     // It may serve waiters before it has its own reply.
     if (is_sharded()) last_request_ = next.request;
     if (next.operation) group_.follow(*next.operation);
-    if (const auto* settle = next.staging ? std::get_if<state::Settle>(&*next.staging) : nullptr)
+    if (const auto* settle =
+            next.staging ? std::get_if<state::FinishPrepared>(&*next.staging) : nullptr)
       group_.follow(*settle);
     return;
   }
@@ -254,20 +255,21 @@ void JudgedState::follow_eviction(const Entry& entry) {
         model_.evict(key, policy.starts_with("volatile"));
     }
   };
-  if (!state::each_block(body.view(), [&](const state::BlockView& block) { block.each(visit); }))
+  if (!state::each_section(body.view(),
+                           [&](const state::SectionView& block) { block.each(visit); }))
     fail("a block is malformed");
   if (evicts && !std::exchange(over_limit_, false))
     fail("keys are evicted although the data have not exceeded maxmemory");
 }
 
-void JudgedState::begin_dry_run() {
+void JudgedState::begin_speculation() {
   clear_origin();
   catch_up();
   group_.follow_told_time();
   trial_ = Frame{.command = {}, .before = model_.data(), .guard_changes = guard_undo_.size()};
 }
 
-void JudgedState::end_dry_run() {
+void JudgedState::end_speculation() {
   undo(*trial_);
   trial_.reset();
 }
@@ -337,7 +339,7 @@ void JudgedState::judge(const Command& command, const resp::Value& reply) {
   // That its keys stay as they were is seen at the end of the entry.
   if (says(reply, "OOM") || (reply.is_error() && state_.feature_level() < feature_level_known))
     return;
-  // A step across groups has the reply of its rehearsal, which an earlier note of another group may have decided.
+  // A step across groups has the reply of its speculation, which an earlier note of another group may have decided.
   if (says(reply, "ERR log time is ahead") && may_name_a_time(command) &&
       (state_.settings().time_resets.ahead_ms > 0 || (is_sharded() && time_was_ahead_)))
     return;

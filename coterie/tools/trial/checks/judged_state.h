@@ -4,7 +4,7 @@
 //
 // - a transaction or script that is undone leaves nothing, and ONCE and FENCE hold;
 // - nobody waits while there are data for it, or beyond its timeout; the first in line is served
-//   first. Only an offer (server/state/offers.h) excuses either;
+//   first. Only a reservation (server/state/element_reservations.h) excuses either;
 // - an element is delivered or stays in its key: a waiter takes data only through a request that its node
 //   sent while it still had the client;
 // - a key is evicted only if the policy allows it;
@@ -92,7 +92,7 @@ class JudgedState final : private state::Observer {
   struct Coming {
     Request request;
     std::optional<state::Operation> operation;
-    std::optional<state::StagingOperation> staging = {};
+    std::optional<state::ParallelCommitOperation> staging = {};
   };
   struct Waiter {
     Request request;
@@ -108,8 +108,8 @@ class JudgedState final : private state::Observer {
   void set_aside() override {
     for (Frame& frame : frames_) frame.is_set_aside = true;
   }
-  void begin_dry_run() override;
-  void end_dry_run() override;
+  void begin_speculation() override;
+  void end_speculation() override;
   void suspend(state::ObservedCall&) override {}
   void resume(state::ObservedCall&) override {}
   void refused(const state::CommandDefinition&, std::string_view) override {}
@@ -129,7 +129,7 @@ class JudgedState final : private state::Observer {
   void end_waiting(size_t place, const resp::Value& reply, bool& known);
   void look_at_taking(const Waiter& waiter);
   void look_at_waiters();
-  const state::Offer* offer_to(const Waiter& waiter) const;
+  const state::ElementReservation* offer_to(const Waiter& waiter) const;
   bool is_reserved(size_t db, const std::string& key) const;
   static bool is_compared_at_once(const std::string& key);
   void note_requests(const Entry& entry);
@@ -152,7 +152,7 @@ class JudgedState final : private state::Observer {
   bool& time_was_ahead_;
   std::vector<std::function<void()>> guard_undo_;  // within the request that is executed
   std::vector<Frame> frames_;
-  std::optional<Frame> trial_;  // of a Stage. Its commands are judged, and so are its steps later
+  std::optional<Frame> trial_;  // of a Prepare. Its commands are judged, and so are its steps later
   std::deque<Coming> coming_;   // of this entry
   std::set<Request> cancellations_;                 // likewise
   Request last_request_;                            // of this entry, that was executed

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/format/offers.h"
+#include "coterie/server/state/format/element_reservations.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/judged_state.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
@@ -70,7 +70,7 @@ void JudgedState::catch_up() {
     const state::SessionReply& given = effects_.replies[replies_seen_];
     const Request request{given.session, given.number};
     const auto waiter = std::ranges::find(waiters_, request, &Waiter::request);
-    if (given.reply.view() == state::offer_notice) {
+    if (given.reply.view() == state::reservation_notice) {
       if (waiter != waiters_.end()) waiter->offered = true;
       continue;
     }
@@ -110,7 +110,7 @@ void JudgedState::end_waiting(size_t place, const resp::Value& reply, bool& know
   if (!known) return model_.adopt(waiter.command);
   const std::string& key =
       reply.elements.empty() ? waiter.command.keys.at(0) : reply.elements[0].text;
-  // Offers are accepted in any order.
+  // Reservations are accepted in any order.
   for (size_t i = 0; i < place && !waiter.offered; ++i) {
     const Command& earlier = waiters_[i].command;
     const bool is_passed_over =
@@ -136,7 +136,7 @@ void JudgedState::look_at_clients(SessionId session, uint64_t last_sent,
 }
 
 void JudgedState::look_at_taking(const Waiter& waiter) {
-  if (!waiter.takes || state_.predates(Old::offers)) return;
+  if (!waiter.takes || state_.predates(Old::reservations)) return;
   if (last_request_.first != waiter.request.first || cancellations_.contains(last_request_)) {
     fail(fmt::format("{} takes an element although nothing shows that its client is still there",
                      describe(waiter.command)));
@@ -146,17 +146,17 @@ void JudgedState::look_at_taking(const Waiter& waiter) {
   }
 }
 
-const state::Offer* JudgedState::offer_to(const Waiter& waiter) const {
+const state::ElementReservation* JudgedState::offer_to(const Waiter& waiter) const {
   const state::Waiters& all = state_.data().waiters;
   const auto id = all.of_request(waiter.request.first, waiter.request.second);
-  return id && all.find(*id)->offer ? &*all.find(*id)->offer : nullptr;
+  return id && all.find(*id)->reservation ? &*all.find(*id)->reservation : nullptr;
 }
 
 bool JudgedState::is_reserved(size_t db, const std::string& key) const {
   return std::ranges::any_of(waiters_, [&](const Waiter& waiter) {
-    const state::Offer* offer = waiter.offered ? offer_to(waiter) : nullptr;
-    return offer != nullptr && offer->reserves() && waiter.command.db == db &&
-           offer->key.view() == key;
+    const state::ElementReservation* reservation = waiter.offered ? offer_to(waiter) : nullptr;
+    return reservation != nullptr && reservation->reserves() && waiter.command.db == db &&
+           reservation->key.view() == key;
   });
 }
 

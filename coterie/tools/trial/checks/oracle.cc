@@ -11,7 +11,7 @@
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/execution/read_only_requests.h"
-#include "coterie/server/state/scripting/script_verdict.h"
+#include "coterie/server/state/scripting/script_ending.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/data_commands.h"
@@ -258,14 +258,14 @@ std::string Oracle::request_name(const state::CommandDefinition& command, uint8_
 void Oracle::name_requests(const Entry& entry) {
   if (entry.kind != EntryKind::commands) return;
   const Payload body = entry.body();
-  const auto visit = [&](const state::BlockView& block) {
+  const auto visit = [&](const state::SectionView& block) {
     block.each([&](uint64_t number, const state::CommandView& request) {
       Unanswered& noted = unanswered_[{block.header().session, number}];
-      if (request.command() == state::script_verdict_number) {
-        const auto verdict = state::ScriptVerdict::decode(request);
+      if (request.command() == state::script_ending_number) {
+        const auto verdict = state::ScriptEnding::decode(request);
         if (verdict && verdict->killed && verdict->stopped == 0) fail("a kill stops no script");
-      } else if (request.command() == state::number::staging) {
-        noted.staging = state::staging_operation_of(request);
+      } else if (request.command() == state::number::parallel_commit) {
+        noted.staging = state::parallel_commit_operation_of(request);
         if (request.argc() < 2) return;
         noted.names = names_in(request.arg(1));
         noted.keys = keys_in(request.arg(1));
@@ -279,7 +279,7 @@ void Oracle::name_requests(const Entry& entry) {
       }
     });
   };
-  if (!state::each_block(body.view(), visit)) fail("a committed entry is malformed");
+  if (!state::each_section(body.view(), visit)) fail("a committed entry is malformed");
 }
 
 // The model of one group takes the keys of the others for absent, so this looks at their owners.
@@ -374,21 +374,22 @@ void Oracle::note_operation(const state::Operation& operation, const Reply& repl
   }
 }
 
-// A staged transaction takes effect with its last vote.
+// A prepared transaction takes effect with its last vote.
 void Oracle::note_vote(const Unanswered& request, const state::Vote& vote, Position now) {
   using Voted = state::Vote::Outcome;
-  StagedTransactions& staged = shared_.models_.staged;
+  PreparedTransactions& prepared = shared_.models_.prepared;
   if (vote.outcome == Voted::withdrawn) {
     const state::TransactionId id = std::get<state::Withdraw>(*request.staging).id;
-    for (const auto& [name, reply] : staged.withdrawn(id).replies)
-      std::erase_if(shared_.outcomes_[name], [&](const Outcome& one) { return one.staged == id; });
+    for (const auto& [name, reply] : prepared.withdrawn(id).replies)
+      std::erase_if(shared_.outcomes_[name],
+                    [&](const Outcome& one) { return one.prepared == id; });
     return;
   }
-  const auto* stage = std::get_if<state::Stage>(&*request.staging);
-  if (stage == nullptr || (vote.outcome != Voted::staged && vote.outcome != Voted::guard_failed))
+  const auto* stage = std::get_if<state::Prepare>(&*request.staging);
+  if (stage == nullptr || (vote.outcome != Voted::prepared && vote.outcome != Voted::guard_failed))
     return;
-  const auto* followed = staged.voted(*stage, vote, {request.names, request.keys}, state().data(),
-                                      shared_.oracles_[0]->state().data());
+  const auto* followed = prepared.voted(*stage, vote, {request.names, request.keys}, state().data(),
+                                        shared_.oracles_[0]->state().data());
   if (followed == nullptr) return;
   for (const auto& [name, reply] : followed->replies)
     shared_.outcomes_[name].push_back({request_begun_, now, reply, stage->id});

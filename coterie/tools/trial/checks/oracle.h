@@ -35,7 +35,7 @@ class Oracle {
   struct Outcome {
     Position from = 0, to = 0;
     std::string reply;
-    state::TransactionId staged = {};  // it counts only while no vote for this is withdrawn
+    state::TransactionId prepared = {};  // it counts only while no vote for this is withdrawn
   };
   // A read that is under way. It is executed before every request and after every entry, for as long
   // as somebody holds it, by the group that has its keys unlocked.
@@ -100,7 +100,7 @@ class Oracle {
   void follow_operations(OperationFollower follower) {
     shared_.operation_follower_ = std::move(follower);
   }
-  // It is told each transaction across groups when its home commits it, and each staged write with ONCE
+  // It is told each transaction across groups when its home commits it, and each prepared write with ONCE
   // when its group does.
   void follow_transactions(TransactionFollower follower) {
     shared_.followers_.push_back(std::move(follower));
@@ -165,8 +165,8 @@ class Oracle {
   struct Unanswered {
     std::vector<std::string> names;  // a routed request holds several commands
     std::optional<state::Operation> operation;
-    std::optional<state::StagingOperation> staging;
-    std::vector<std::string> keys;  // of a Stage
+    std::optional<state::ParallelCommitOperation> staging;
+    std::vector<std::string> keys;  // of a Prepare
     Payload pop;                    // a routed command such as BLPOP
   };
 

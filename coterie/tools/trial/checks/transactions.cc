@@ -10,8 +10,8 @@
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/sharding/name_operations.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 #include "coterie/server/state/sharding/shard_state.h"
-#include "coterie/server/state/sharding/staging.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 
 namespace coterie::trial {
@@ -99,7 +99,8 @@ resp::Value reply_of_one_server(state::StateData& data, const state::CommandView
       state::command_by_number(request.command())->kind == state::CommandClass::blocking;
   const Payload exec = blocks ? exec_request(request.db(), request.bytes()) : Payload();
   state::ApplyEffects effects;
-  const int64_t now_ms = std::exchange(data.now_ms, 0);  // a rehearsal's chance leaves the time out
+  const int64_t now_ms =
+      std::exchange(data.now_ms, 0);  // a speculation's chance leaves the time out
   state::Executor executor(data, effects);
   data.now_ms = now_ms;
   const Reply reply =
@@ -131,9 +132,9 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
                             const state::StateData& group, const state::StateData& control) {
   Held& there = held[group.shard->group];
   there.keyspace = group.keyspace;
-  if (const auto* own = group.shard->locks.find(lock.id); own != nullptr && own->is_staged()) {
-    const state::StagedPart staged = state::decode_staged_part(own->parts);
-    there.steps = state::part_of(staged, state::verdict_of(lock.id, {&staged.terms, 1})).steps;
+  if (const auto* own = group.shard->locks.find(lock.id); own != nullptr && own->is_prepared()) {
+    const state::PreparedPart prepared = state::decode_prepared_part(own->parts);
+    there.steps = state::part_of(prepared, state::decision_of(lock.id, {&prepared.terms, 1})).steps;
   }
   there.keys.insert(lock.keys.begin(), lock.keys.end());
   names.insert(lock.names.begin(), lock.names.end());
@@ -159,7 +160,7 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
   without_keys.feeds = control.feeds;
   without_keys.now_ms = granted.time_ms;
   for (size_t i = 0; i < lock.questions.size(); ++i)
-    state::assume_verdict(without_keys, lock.questions[i], granted.verdicts.at(i));
+    state::assume_answer(without_keys, lock.questions[i], granted.name_answers.at(i));
   without_keys.now_ms = 0;
   if (lock.names.empty() || group.shard->keeps_names) return;
   without_keys.once = control.once;
@@ -174,7 +175,7 @@ void LoggedTransaction::note_indexes(const state::StateData& control) {
 
 bool LoggedTransaction::holds(const state::Scope& scope) const {
   if (is_void) return false;
-  if (held.empty()) return !guards_hold;  // a group has refused to stage it
+  if (held.empty()) return !guards_hold;  // a group has refused to prepare it
   const auto has_key = [&](std::string_view key) {
     return std::ranges::any_of(
         held, [&](const auto& group) { return group.second.keys.contains(std::string(key)); });

@@ -41,7 +41,7 @@ struct LoggedTransaction {
   std::map<GroupId, Held> held;
   std::set<std::string> names;
   bool holds_all = false, guards_hold = true;
-  bool is_void = false;  // it was staged, and a vote has been withdrawn
+  bool is_void = false;  // it was prepared, and a vote has been withdrawn
   // By what its groups have offered.
   bool has_limit = false, has_ceiling = false, is_at_limit = false;
   uint64_t ceiling = 0;  // the lowest of its groups, which decides its working memory; 0: none

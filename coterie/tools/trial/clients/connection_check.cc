@@ -48,7 +48,7 @@ bool fits_read(const Oracle::Read& read, const resp::Value& expected, const resp
   return true;
 }
 
-// It depends on which group has a key, or on the revisions and the chance of a rehearsal.
+// It depends on which group has a key, or on the revisions and the chance of a speculation.
 bool has_free_reply_across_groups(const std::vector<std::string>& words) {
   constexpr std::string_view names[] = {"SCAN",     "SPOP",   "TOKEN",    "MEMORY", "PUBLISH",
                                         "SPUBLISH", "SCRIPT", "FUNCTION", "FEED"};

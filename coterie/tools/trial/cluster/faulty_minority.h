@@ -1,4 +1,4 @@
-// The last phase of a run with Plan::faulty_minority. When the groups have gone to rest, a minority of the nodes
+// The last phase of a run with Plan::faulty_minority. When the groups have quiesced, a minority of the nodes
 // fails, a leader among them. Usually they freeze with open links, so only their silence tells. Every other node
 // must then read and write in each group that has kept a majority, and across these groups. So must the faulty
 // nodes when the fault ends.
@@ -28,7 +28,7 @@ class FaultyMinority {
   FaultyMinority(sim::Simulation& simulation, const Plan& plan, const GroupReplicas& groups)
       : simulation_(simulation), groups_(groups), random_(mix_seed(plan.seed, 4'910)) {}
 
-  // `serving`: the members that take clients. REQUIRES: no fault lasts, and the data groups rest
+  // `serving`: the members that take clients. REQUIRES: no fault lasts, and the data groups are quiescent
   void check(const std::vector<NodeId>& serving, const Await& await);
 
  private:

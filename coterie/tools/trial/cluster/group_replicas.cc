@@ -222,7 +222,7 @@ std::optional<std::string> GroupReplicas::unsettled() const {
 std::optional<std::string> GroupReplicas::still_awake() const {
   for (const NodeId node : nodes_) {
     for (const GroupId group : held_by(node)) {
-      if (group != state::control_group && !served(node)->group(group)->rests())
+      if (group != state::control_group && !served(node)->group(group)->is_quiescent())
         return fmt::format("the idle group {} does not rest on node {}", group, node);
     }
   }

@@ -32,7 +32,7 @@ class GroupReplicas {
   std::optional<std::string> unsettled() const;
   // What is wrong with a cluster that is at rest: with the owners of slots and keys, or the digests.
   std::optional<std::string> wrong_at_rest() const;
-  // Names a replica of a data group that does not rest. None: all do.
+  // Names a replica of a data group that is not quiescent. None: all do.
   std::optional<std::string> still_awake() const;
   // A clause for each group.
   std::string standing() const;

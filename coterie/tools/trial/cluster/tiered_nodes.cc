@@ -178,8 +178,8 @@ TieredNodes::Reason TieredNodes::unsettled(NodeId node, const node::Replica& rep
       plan_.shards == 0)
     return "keeps stored values although tiering is off";
   if (!has_damaged_ || node != damaged_node(plan_) || status.stored_values == 0) return {};
-  start.scrubs_at_rest = start.scrubs_at_rest.value_or(status.scrub_rounds);
-  if (status.scrub_rounds < *start.scrubs_at_rest + 2) return "does not scrub its value files";
+  start.scrubs_at_rest = start.scrubs_at_rest.value_or(status.scrub_passes);
+  if (status.scrub_passes < *start.scrubs_at_rest + 2) return "does not scrub its value files";
   return {};
 }
 

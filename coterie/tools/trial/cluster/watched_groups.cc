@@ -90,7 +90,7 @@ void WatchedGroups::heard(NodeId from, const std::vector<Payload>& parts) {
   size_t used = 1;
   if (node::has_envelope(frame)) {
     const auto envelope = node::open_envelope(frame);
-    if (!envelope || envelope->kind == node::EnvelopeKind::of_beat) return;
+    if (!envelope || envelope->kind == node::EnvelopeKind::of_node_heartbeat) return;
     group = {envelope->group, envelope->identity};
     if (frame.empty()) frame = parts.at(used++);
     if (envelope->kind != node::EnvelopeKind::of_replica)
@@ -147,7 +147,8 @@ std::optional<WatchedGroups::Broken> WatchedGroups::look_at(Checks& group) {
     if (auto reason = group.copies.look(replica)) return Broken{Broken::Kind::promise, *reason};
     if (&group == &control_) continue;
     const Instant now = served_at(simulation_, raft->node())->node()->now().monotonic;
-    if (auto reason = group.rests.look(replica, now)) return Broken{Broken::Kind::promise, *reason};
+    if (auto reason = group.is_quiescent.look(replica, now))
+      return Broken{Broken::Kind::promise, *reason};
   }
   if (group.promises.broken()) return Broken{Broken::Kind::promise, *group.promises.broken()};
   return {};

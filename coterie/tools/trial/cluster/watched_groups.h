@@ -12,7 +12,7 @@
 
 #include "coterie/tools/trial/checks/copy_rules.h"
 #include "coterie/tools/trial/checks/oracle.h"
-#include "coterie/tools/trial/checks/rest_rules.h"
+#include "coterie/tools/trial/checks/quiescence_rules.h"
 #include "coterie/tools/trial/cluster/journal_effects.h"
 #include "coterie/tools/trial/cluster/promises.h"
 #include "coterie/tools/trial/cluster/protocol_step.h"
@@ -33,7 +33,7 @@ class WatchedGroups {
     Promises promises;
     Oracle oracle;
     CopyRules copies;
-    RestRules rests;
+    QuiescenceRules is_quiescent;
     Term newest_led;
     std::vector<const raft::Raft*> touched;  // by the last event
   };

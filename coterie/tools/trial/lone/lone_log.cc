@@ -51,7 +51,7 @@ std::string describe_request(std::string_view request) {
 
 std::string block_for(const state::State& state, NodeId node,
                       std::span<const std::string> requests) {
-  state::BlockHeader header{.session = {}, .count = static_cast<uint32_t>(requests.size())};
+  state::SectionHeader header{.session = {}, .count = static_cast<uint32_t>(requests.size())};
   if (node) {
     header.session = state.sessions_of(node).at(0);
     header.acknowledged = state.session(header.session).value_or(state::SessionView()).last_applied;
@@ -60,7 +60,7 @@ std::string block_for(const state::State& state, NodeId node,
   std::string all;
   for (const std::string& request : requests) all += request;
   PayloadBuilder head;
-  state::encode_block_header(head, header, all.size());
+  state::encode_section_header(head, header, all.size());
   return all.insert(0, head.view());
 }
 

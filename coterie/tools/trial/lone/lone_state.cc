@@ -13,7 +13,7 @@
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/fingerprint.h"
-#include "coterie/server/state/format/offers.h"
+#include "coterie/server/state/format/element_reservations.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/judged_state.h"
 #include "coterie/tools/trial/lone/crowded_tables.h"
@@ -135,11 +135,11 @@ class LoneRun {
     if (auto wrong = twin_.apply(entry, only_request, effects)) return wrong;
     std::vector<std::string> replies;
     for (const state::SessionReply& one : effects.replies) {
-      if (one.reply.view() != state::offer_notice) {
+      if (one.reply.view() != state::reservation_notice) {
         replies.push_back(one.reply.text());
       } else if (random_.chance(0.9)) {
         acceptances_.push_back(
-            internal_request(state::accept_offer_number, {std::to_string(one.number)}));
+            internal_request(state::accept_reservation_number, {std::to_string(one.number)}));
       }
     }
     if (replies != replies_) return "the twin gives other replies";
@@ -174,7 +174,7 @@ class LoneRun {
 
   Random random_;
   DrawnRequests requests_{random_.next()};
-  std::vector<std::string> replies_;  // of the last entry, without offers
+  std::vector<std::string> replies_;  // of the last entry, without reservations
   std::vector<Change> changes_;       // likewise
   std::vector<std::string> acceptances_;
   std::map<workload::model::Key, uint64_t> seen_;  // by a WATCH before that entry

@@ -90,8 +90,8 @@ std::vector<int64_t> time_left_to_wait(const state::State& state) {
   state.data().waiters.visit(0, [&](const state::Waiter& waiter) {
     if (waiter.deadline_ms != state::no_deadline)
       all.push_back(waiter.deadline_ms - state.now_ms());
-    if (waiter.offer && waiter.offer->reserves())
-      all.push_back(waiter.offer->until_ms - state.now_ms());
+    if (waiter.reservation && waiter.reservation->reserves())
+      all.push_back(waiter.reservation->until_ms - state.now_ms());
     return true;
   });
   return all;

@@ -141,13 +141,13 @@ Wrong OutsideCopy::read_file(std::string_view file) {
 std::string OutsideCopy::translate(state::follow::Translation& translation) {
   const uint64_t work_max = 50u << random_.below(12);
   std::string commands;
-  while (!translation.round_ended()) commands += translation.next(work_max).view();
+  while (!translation.iteration_ended()) commands += translation.next(work_max).view();
   return commands;
 }
 
 Wrong OutsideCopy::follow(const state::State& source, const state::State& plain) {
   if (!translation_) return {};
-  translation_->begin_round(followed_copy_of(source));
+  translation_->begin_iteration(followed_copy_of(source));
   Wrong wrong = execute_all(translate(*translation_));
   const VisibleData expected = visible_data(plain, plain.now_ms(), server_.abilities, false);
   if (!wrong) wrong = wrong_copy(expected, state_, plain.now_ms(), server_.abilities, false);

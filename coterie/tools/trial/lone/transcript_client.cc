@@ -12,8 +12,8 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
+#include "coterie/server/state/format/element_reservations.h"
 #include "coterie/server/state/format/eventual_write.h"
-#include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/sharding/catalog.h"
 #include "coterie/server/state/sharding/name_sender.h"
 #include "coterie/tools/trial/checks/data_commands.h"
@@ -30,7 +30,7 @@ Words words_from(const Words& words, ptrdiff_t first) {
 }
 
 std::string reply_in_transcript(std::string_view reply) {
-  return reply == state::offer_notice ? "offer" : resp::describe(as_received(reply));
+  return reply == state::reservation_notice ? "offer" : resp::describe(as_received(reply));
 }
 
 std::string with_events(std::string text, const state::ApplyEffects& effects) {
@@ -166,7 +166,7 @@ std::string TranscriptClient::expanded(const std::string& word) const {
   if (word == "@catalog") return std::string(state::encode_standby_catalog(primary_.data()).view());
   if (word == "@names") {
     state::NameSender sender;
-    sender.begin_round(primary_.data());
+    sender.begin_iteration(primary_.data());
     return std::string(sender.next(1 << 20).view());
   }
   const int64_t bytes =

@@ -1,4 +1,4 @@
-// Scripts in which each command depends on the reply before, so that their rehearsals stop many times.
+// Scripts in which each command depends on the reply before, so that their speculations stop many times.
 // Each conversation has fresh keys.
 #include <algorithm>
 #include <memory>

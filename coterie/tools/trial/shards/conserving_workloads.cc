@@ -213,7 +213,7 @@ class RoomWorkload final : public Workload {
 };
 
 // The data keep outgrowing maxmemory. A key that is evicted while it is locked makes a step give another
-// reply than in the rehearsal, which every run checks.
+// reply than in the speculation, which every run checks.
 class EvictionsWorkload final : public Workload {
  public:
   void set_up(Talk& talk) override {

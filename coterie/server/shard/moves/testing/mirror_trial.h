@@ -116,7 +116,7 @@ class MirrorTrial {
   }
   void begin_move(const state::SlotSet& slots, GroupId from, GroupId to) {
     batch_ = std::make_unique<SlotBatch>(
-        cluster.node(), cluster.node().lanes->coordinator(), source_,
+        cluster.node(), cluster.node().queues->coordinator(), source_,
         BatchPlan{from, to, slots, 0, cluster.state(from).data().keyspace.prefix_rules()},
         BatchLimits(), seconds(1));
   }
@@ -151,7 +151,7 @@ class MirrorTrial {
     const state::ShardMap& map = *cluster.node().map();
     const GroupId from = source_of_rehash(control.keyspace.prefix_rules(), work[0], map);
     batch_ = std::make_unique<SlotBatch>(
-        cluster.node(), cluster.node().lanes->coordinator(), source_,
+        cluster.node(), cluster.node().queues->coordinator(), source_,
         plan_rehash(cluster.state(from).data().keyspace, work[0], map, {}), BatchLimits(),
         seconds(1));
   }

@@ -1,4 +1,4 @@
-// What scripts and large values cost across groups, and that a rehearsal which has stopped goes on rightly.
+// What scripts and large values cost across groups, and that a speculation which has stopped goes on rightly.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -13,7 +13,7 @@ class LongScripts : public ::testing::Test {
   using Command = MemoryCluster::Words;
   LongScripts() { cluster_.node(2).has_replicas = false; }
 
-  const RouterCounters& counters(uint64_t at = 2) { return cluster_.node(at).lanes->counters(); }
+  const RouterCounters& counters(uint64_t at = 2) { return cluster_.node(at).queues->counters(); }
   std::string run(const Command& words) { return cluster_.await(cluster_.submit(words, 1, 2)); }
   static Command script(const std::string& source) { return {"eval", source, "2", "a", "b"}; }
   // Too costly to be repeated.
@@ -50,7 +50,7 @@ class LongScripts : public ::testing::Test {
   void TearDown() override {
     cluster_.expect_clean();
     for (uint64_t group = 1; group <= 5; ++group)
-      EXPECT_EQ(cluster_.state(GroupId(group)).dry_run_copies(), 0u);
+      EXPECT_EQ(cluster_.state(GroupId(group)).speculation_copies(), 0u);
   }
 
   MemoryCluster cluster_{1, 4};
@@ -60,14 +60,14 @@ TEST_F(LongScripts, DrainAListAtTheCostOfWhatTheyMove) {
   fill("a", 300);
   EXPECT_EQ(run(script(drain(300))), ":45150\r\n");
   EXPECT_EQ(counters().tried_steps, 300u);
-  EXPECT_LT(counters().rehearsals, 30u);
+  EXPECT_LT(counters().speculations, 30u);
   EXPECT_EQ(counters().fetched_bytes, 0u);
 }
 
 TEST_F(LongScripts, RunOnceBesideAReplica) {
   fill("a", 300);
   EXPECT_EQ(cluster_.run(script(drain(300))), ":45150\r\n");
-  EXPECT_EQ(counters(1).rehearsals, 1u);
+  EXPECT_EQ(counters(1).speculations, 1u);
 }
 
 TEST_F(LongScripts, DeleteByPatternAtTheCostOfOneScan) {
@@ -102,8 +102,8 @@ TEST_F(LongScripts, GoOnWhenTheOwnerHasLostItsCopy) {
   fill("a", 100);
   const node::Ticket ticket = cluster_.submit(script(drain(100)), 1, 2);
   step_until_tried(50);
-  EXPECT_EQ(cluster_.state(GroupId(5)).dry_run_copies(), 1u);
-  cluster_.log(GroupId(5)).state.drop_dry_run_copies();
+  EXPECT_EQ(cluster_.state(GroupId(5)).speculation_copies(), 1u);
+  cluster_.log(GroupId(5)).state.drop_speculation_copies();
   EXPECT_EQ(cluster_.await(ticket), ":5050\r\n");
   EXPECT_EQ(counters().tried_steps, 150u);
 }
@@ -119,7 +119,7 @@ TEST_F(LongScripts, SeeWhatWasWrittenToAKeyBeforeTheyLockedIt) {
 }
 
 TEST_F(LongScripts, AreMoreThanCanWaitAtOnce) {
-  constexpr uint64_t clients = ParkedFibers::rehearsals_max + 4;
+  constexpr uint64_t clients = ParkedFibers::speculations_max + 4;
   for (uint64_t i = 1; i <= clients; ++i) fill(fmt::format("{{a}}{}", i), 10 + i);
   std::map<uint64_t, node::Ticket> tickets;
   for (uint64_t i = 1; i <= clients; ++i) {
@@ -129,7 +129,7 @@ TEST_F(LongScripts, AreMoreThanCanWaitAtOnce) {
   }
   for (const auto& [jobs, ticket] : tickets)
     EXPECT_EQ(cluster_.await(ticket), fmt::format(":{}\r\n", jobs * (jobs + 1) / 2));
-  EXPECT_GT(counters().rehearsals, clients);
+  EXPECT_GT(counters().speculations, clients);
 }
 
 TEST_F(LongScripts, AreAbandonedWithTheirNodeEvenWithinPcall) {
@@ -153,7 +153,7 @@ TEST_F(LongScripts, ContinueAfterLockingAnotherKey) {
   cluster_.run({"set", "c", "d"});
   EXPECT_EQ(run_while_time_passes(costly("return redis.call('incr', redis.call('get', 'c'))")),
             ":1\r\n");
-  EXPECT_EQ(counters().rehearsals, 1u);
+  EXPECT_EQ(counters().speculations, 1u);
 }
 
 TEST_F(LongScripts, SeeAllKeysAtOneTime) {

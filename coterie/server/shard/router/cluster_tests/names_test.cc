@@ -106,7 +106,7 @@ TEST_F(NamesInGroups, ASealThatIsMergedDuringATransactionGivesWay) {
   state::StateData other;
   other.once.keep("me", 1, Payload::copy_of(sealed), 0);
   state::NameSender sender;
-  sender.begin_round(other);
+  sender.begin_iteration(other);
   send_operation(cluster.node(), GroupId(3), state::MergeNames{sender.next(1'000)},
                  [](const Reply&) {});
   cluster.settle();

@@ -126,7 +126,7 @@ class Comparison {
     }
     cluster_.expect_clean();
   }
-  uint64_t transactions() { return cluster_.node(2).lanes->counters().transactions; }
+  uint64_t transactions() { return cluster_.node(2).queues->counters().transactions; }
 
  private:
   void draw(std::vector<Words>& commands) {

@@ -1,4 +1,4 @@
-// Reads across groups, and what a lane does about lost groups and departed clients, on a MemoryCluster.
+// Reads across groups, and what a connection queue does about lost groups and departed clients, on a MemoryCluster.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -27,7 +27,7 @@ class UnlockedReads : public ::testing::Test {
     for (const char* key : {"a", "b"}) cluster_.run({"set", key, "0"});
     cluster_.expect_clean();
   }
-  const RouterCounters& counters() { return cluster_.node(2).lanes->counters(); }
+  const RouterCounters& counters() { return cluster_.node(2).queues->counters(); }
   node::Ticket ask(const Words& words, uint64_t connection = 1) {
     return cluster_.submit(words, connection, 2);
   }
@@ -42,7 +42,7 @@ class UnlockedReads : public ::testing::Test {
   std::unique_ptr<Attempt> lock(const std::string& key, bool shared = false) {
     const GroupId group = cluster_.owner_of(key);
     auto attempt =
-        std::make_unique<Attempt>(cluster_.node().lanes->coordinator(), group, seconds(1));
+        std::make_unique<Attempt>(cluster_.node().queues->coordinator(), group, seconds(1));
     std::map<GroupId, state::Lock> locks;
     locks[group].keys = {key};
     locks[group].shared = shared;
@@ -102,10 +102,10 @@ TEST_F(UnlockedReads, WriteNothing) {
 TEST_F(UnlockedReads, APipelineTakesOneRoundWhileOtherKeysChange) {
   read({"mget", "a", "b"});
   for (const char* key : {"{a}other", "{b}other"}) cluster_.run({"incr", key});
-  const uint64_t before = counters().read_rounds;
+  const uint64_t before = counters().read_fanouts;
   for (int i = 0; i < 15; ++i) ask({"get", i % 2 == 0 ? "a" : "b"});
   EXPECT_EQ(read({"strlen", "b"}), ":1\r\n");
-  EXPECT_EQ(counters().read_rounds, before + 1);
+  EXPECT_EQ(counters().read_fanouts, before + 1);
 }
 
 TEST_F(UnlockedReads, AGroupNoticesEveryKindOfChange) {
@@ -149,7 +149,7 @@ TEST_F(UnlockedReads, FinishWithOneMomentWhileAllTheirKeysKeepChanging) {
 TEST_F(UnlockedReads, AStaleOneSeesNoPartOfATransaction) {
   constexpr node::Ticket ticket = 1'000;
   const std::string_view keys[] = {"a", "b"};
-  cluster_.node(2).lanes->submit(
+  cluster_.node(2).queues->submit(
       {ticket, node::GroupRequest::Way::stale_read, state::find_command("mget"), 0, keys}, {1});
   cluster_.step();
   write_meanwhile({"mset", "a", "1", "b", "1"});
@@ -240,11 +240,11 @@ TEST_F(UnlockedReads, AScriptFollowsAChainOfKeysAndSeesOneMoment) {
       "last, k = k, redis.call('get', k) end "
       "return {first, redis.call('get', last .. 'end')}";
   const node::Ticket ticket = ask({"eval_ro", source, "2", "a", "b"});
-  while (counters().read_rounds < 50 && cluster_.step()) continue;
+  while (counters().read_fanouts < 50 && cluster_.step()) continue;
   write_meanwhile({"mset", "a", "1", "k100end", "1"});
   EXPECT_EQ(cluster_.await(ticket), pair_of("1", "1"));
   EXPECT_EQ(counters().transactions + counters().locking_reads, 0u);
-  EXPECT_LT(counters().read_rounds, 130u);
+  EXPECT_LT(counters().read_fanouts, 130u);
 }
 
 TEST_F(UnlockedReads, CountAsUses) {
@@ -294,7 +294,7 @@ TEST_F(LaneOrder, AClosedConnectionLeavesNoGap) {
   cluster_.settle();
   cluster_.pass(seconds(2));
   tickets.push_back(ask({"rpush", "d", "c"}));
-  for (const node::Ticket ticket : tickets) cluster_.node(2).lanes->cancel(ticket);
+  for (const node::Ticket ticket : tickets) cluster_.node(2).queues->cancel(ticket);
   cluster_.down = {};
   cluster_.expect_clean();
   EXPECT_EQ(cluster_.run({"exists", "c"}), cluster_.run({"exists", "d"}));
@@ -305,7 +305,7 @@ TEST_F(LaneOrder, AClosedConnectionIsServedForAsLongAsItMoves) {
   tickets.reserve(10);
   for (int i = 0; i < 10; ++i)
     tickets.push_back(ask({"append", i % 2 == 0 ? "a" : "b", std::string(600'000, 'x')}));
-  for (const node::Ticket ticket : tickets) cluster_.node(2).lanes->cancel(ticket);
+  for (const node::Ticket ticket : tickets) cluster_.node(2).queues->cancel(ticket);
   for (int i = 0; i < 12; ++i) {
     cluster_.down = GroupId(i % 2 == 0 ? 2 : 5);
     cluster_.pass(milliseconds(400));
@@ -319,7 +319,7 @@ TEST_F(LaneOrder, OrderPerGroupTakesOneEntryInEachGroup) {
   node::Ticket ticket = 1'000;
   for (int i = 0; i < 4; ++i) {
     for (const std::string_view key : {"a", "b", "c", "d"})
-      cluster_.node().lanes->submit(
+      cluster_.node().queues->submit(
           {.ticket = ++ticket, .command = state::find_command("incr"), .args = {&key, 1}},
           {.connection = 1, .order_per_group = true});
   }

@@ -4,8 +4,8 @@
 
 #include "coterie/server/script/sha1.h"
 #include "coterie/server/shard/groups/call_trace.h"
-#include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
+#include "coterie/server/shard/speculation/reply_parts.h"
 #include "coterie/server/state/sharding/slot_keys.h"
 #include "coterie/server/state/testing/reply_value.h"
 
@@ -20,7 +20,7 @@ using ::testing::StartsWith;
 // With four groups: "b" is in group 2, "c" in 3, "d" in 4, and "a" and "e" in 5.
 class Routed : public ::testing::Test {
  protected:
-  const RouterCounters& counters() { return cluster_.node().lanes->counters(); }
+  const RouterCounters& counters() { return cluster_.node().queues->counters(); }
   void fill(const std::string& list, int elements) {
     MemoryCluster::Words words{"rpush", list};
     for (int i = 0; i < elements; ++i) words.push_back(std::to_string(i) + std::string(100, '.'));
@@ -66,7 +66,7 @@ TEST(Contention, NoTransactionIsLostOrSeenInPart) {
     for (const node::Ticket ticket : others)
       EXPECT_THAT(cluster.reply(ticket), ::testing::ContainsRegex("^[*:_]"));
     EXPECT_EQ(cluster.run({"get", "e"}), bulk("40"));
-    EXPECT_GT(cluster.node().lanes->counters().restarts, 0u);
+    EXPECT_GT(cluster.node().queues->counters().restarts, 0u);
     cluster.expect_clean();
   }
 }
@@ -191,23 +191,23 @@ TEST_F(Routed, BlockingPopsWaitInSeveralGroupsAndEachElementWakesOne) {
     tickets.push_back(cluster_.submit({"brpop", "a", "b", "0"}, client));
     cluster_.settle();
   }
-  EXPECT_EQ(cluster_.node().lanes->waiting(), 3u);
+  EXPECT_EQ(cluster_.node().queues->waiting(), 3u);
   cluster_.submit_encoded(encoded_transaction({{"lpush", "a", "x"}, {"lpush", "b", "y"}}), 9, 2);
   cluster_.settle();
   EXPECT_EQ(cluster_.reply(tickets[0]), "*2\r\n" + bulk("a") + bulk("x"));
   EXPECT_EQ(cluster_.reply(tickets[1]), "*2\r\n" + bulk("b") + bulk("y"));
   EXPECT_EQ(cluster_.reply(tickets[2]), "");
-  EXPECT_TRUE(cluster_.node().lanes->cancel(tickets[2]));
+  EXPECT_TRUE(cluster_.node().queues->cancel(tickets[2]));
   EXPECT_EQ(cluster_.run({"lpush", "a", "z"}), ":1\r\n");
   EXPECT_EQ(cluster_.run({"llen", "a"}), ":1\r\n");
-  EXPECT_TRUE(cluster_.node().lanes->idle());
+  EXPECT_TRUE(cluster_.node().queues->idle());
 }
 
 TEST_F(Routed, ABlockingCommandTimesOutAndCanBeUnblocked) {
   EXPECT_EQ(cluster_.run({"blmove", "a", "b", "LEFT", "LEFT", "0.5"}), "*-1\r\n");
   const node::Ticket ticket = cluster_.submit({"bzpopmin", "a", "b", "0"});
   cluster_.settle();
-  EXPECT_TRUE(cluster_.node().lanes->unblock(ticket));
+  EXPECT_TRUE(cluster_.node().queues->unblock(ticket));
   EXPECT_THAT(cluster_.await(ticket), StartsWith("-UNBLOCKED"));
 }
 
@@ -313,8 +313,8 @@ TEST_F(Routed, LocksAndWaitingRequestsSurviveASnapshot) {
       state = *std::move(loaded);
     }
   }
-  EXPECT_EQ(cluster_.node().lanes->waiting(), 1u);
-  EXPECT_TRUE(cluster_.node().lanes->idle());
+  EXPECT_EQ(cluster_.node().queues->waiting(), 1u);
+  EXPECT_TRUE(cluster_.node().queues->idle());
   cluster_.expect_clean();
 }
 
@@ -324,11 +324,11 @@ TEST_F(Routed, WritesAreExecutedAlthoughTheirClientHasLeft) {
   for (int i = 0; i < 1'000; ++i)
     tickets.push_back(cluster_.submit({"set", "k" + std::to_string(i), ""}, 2));
   cluster_.step();
-  for (const node::Ticket ticket : tickets) EXPECT_TRUE(cluster_.node().lanes->cancel(ticket));
+  for (const node::Ticket ticket : tickets) EXPECT_TRUE(cluster_.node().queues->cancel(ticket));
   cluster_.settle();
   EXPECT_EQ(cluster_.reply(tickets.back()), "");
   EXPECT_EQ(cluster_.run({"dbsize"}), ":1000\r\n");
-  EXPECT_EQ(cluster_.node().lanes->pending_bytes(), 0u);
+  EXPECT_EQ(cluster_.node().queues->pending_bytes(), 0u);
 }
 
 TEST_F(Routed, AWriteThatItsClientHasGivenUpIsNotSentMuchLater) {
@@ -337,7 +337,7 @@ TEST_F(Routed, AWriteThatItsClientHasGivenUpIsNotSentMuchLater) {
   const node::Ticket behind = cluster_.submit({"set", "a", "old"}, 2);
   cluster_.settle();
   cluster_.pass(seconds(2));
-  for (const node::Ticket ticket : {stuck, behind}) cluster_.node().lanes->cancel(ticket);
+  for (const node::Ticket ticket : {stuck, behind}) cluster_.node().queues->cancel(ticket);
   EXPECT_EQ(cluster_.run({"set", "a", "new"}), "+OK\r\n");
   cluster_.down = {};
   cluster_.settle();
@@ -357,7 +357,7 @@ TEST_F(Routed, AScriptThatNamesAKeyAfterTheTimeDoesNotLockEverything) {
 
 TEST_F(Routed, CountingTheKeysOfASlotWaitsForItsLock) {
   cluster_.run({"set", "a", "1"});
-  Lanes& router = *cluster_.node().lanes;
+  ConnectionQueues& router = *cluster_.node().queues;
   auto attempt = std::make_unique<Attempt>(router.coordinator(), GroupId(5), seconds(1));
   std::map<GroupId, state::Lock> locks;
   locks[GroupId(5)].all = true;
@@ -511,7 +511,7 @@ TEST_F(TracedRouting, CommandsThatShareATransactionKeepTheirTicketsAndAreNotSpli
   cluster_.submit({"mset", "a", "x", "b", "2"});
   cluster_.submit({"incr", "a"});
   cluster_.await(cluster_.submit({"mget", "a", "b", "c"}));
-  EXPECT_EQ(cluster_.node().lanes->counters().transactions, 1u);
+  EXPECT_EQ(cluster_.node().queues->counters().transactions, 1u);
   EXPECT_THAT(clients_.calls, ElementsAre("1 mset a x b 2", "2 incr a failed", "3 mget a b c"));
   EXPECT_EQ(clients_.activity.counters.hits, 2u);
   EXPECT_EQ(clients_.activity.counters.misses, 1u);

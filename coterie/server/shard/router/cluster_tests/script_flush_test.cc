@@ -46,7 +46,7 @@ TEST_F(MissedScriptFlush, BringsNoScriptBack) {
 
 TEST_F(MissedScriptFlush, LeavesTheScriptOfAnEvalInTheCache) {
   const Words alone{"eval", source_, "1", "a"}, across{"eval", source_, "2", "a", "b"};
-  // Through one log, with locks, and staged.
+  // Through one log, with locks, and prepared.
   const std::vector<Words> pipelines[] = {
       {alone}, {across}, {{"del", "c"}, {"del", "b"}, {"del", "c"}, alone}};
   for (const std::vector<Words>& pipeline : pipelines) {

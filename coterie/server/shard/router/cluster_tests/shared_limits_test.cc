@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
+#include "coterie/server/shard/speculation/transaction_speculation.h"
 #include "coterie/server/state/data/memory_limits.h"
 
 namespace coterie::shard {
@@ -340,7 +340,7 @@ TEST_F(SharedLimits, IdleConsumersOfStreamsShareTheirTransactions) {
   for (const char* name : {"a", "b"})
     run({"xadd", name, name[0] == 'a' ? "1-0" : "5-0", "f", "old"});
   run({"xreadgroup", "group", "g", "c", "streams", "a", "b", ">", ">"});
-  const uint64_t before = cluster_.node().lanes->counters().transactions;
+  const uint64_t before = cluster_.node().queues->counters().transactions;
   std::vector<node::Ticket> tickets;
   for (uint64_t client = 1; client <= 8; ++client) {
     tickets.push_back(
@@ -353,7 +353,7 @@ TEST_F(SharedLimits, IdleConsumersOfStreamsShareTheirTransactions) {
   }
   cluster_.pass(milliseconds(100));
   cluster_.pass(milliseconds(100));
-  EXPECT_LE(cluster_.node().lanes->counters().transactions - before, 3u);
+  EXPECT_LE(cluster_.node().queues->counters().transactions - before, 3u);
   cluster_.run({"xadd", "a", "2-0", "f", "new"}, 99);
   for (const node::Ticket ticket : tickets) {
     EXPECT_THAT(cluster_.await(ticket), HasSubstr("new"));

@@ -26,8 +26,8 @@ class GroupsOfStates : public Groups {
   std::shared_ptr<const void> register_move(GroupId, const std::function<void()>& drop) override {
     return frozen_copies.add(node::FrozenCopies::Use::slot_move, drop);
   }
-  Reply dry_run(GroupId group, const state::Rehearse& request) const override {
-    return state_of(group)->rehearse(request);
+  Reply speculate(GroupId group, const state::Speculate& request) const override {
+    return state_of(group)->speculate(request);
   }
 
   node::FrozenCopies frozen_copies;

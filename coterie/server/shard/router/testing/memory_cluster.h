@@ -1,5 +1,5 @@
 // For tests: a sharded cluster without Raft or a network. Each group is one State, and each node has a real
-// Lanes. Requests are delivered one at a time, in a random order that keeps that of each node and group.
+// ConnectionQueues. Requests are delivered one at a time, in a random order that keeps that of each node and group.
 #pragma once
 
 #include <deque>
@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "coterie/server/shard/groups/call_trace.h"
+#include "coterie/server/shard/router/connection_queues.h"
 #include "coterie/server/shard/router/coordinator.h"
-#include "coterie/server/shard/router/lanes.h"
 #include "coterie/server/shard/router/testing/groups_of_states.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/feed_readers.h"
@@ -75,7 +75,7 @@ class MemoryCluster {
     NodeId self() const override { return id_; }
     Now now() const override { return {cluster_.now_ - paused_for_, {}}; }
 
-    std::unique_ptr<Lanes> lanes;
+    std::unique_ptr<ConnectionQueues> queues;
     bool has_replicas = true;         // of the data groups. Node 1 must have them
     node::StateSnapshot old_control;  // its replica of the control group, until it asks that group
 
@@ -132,7 +132,7 @@ class MemoryCluster {
     for (uint64_t id = 1; id <= nodes; ++id) {
       Node& node = *(nodes_[NodeId(id)] = std::make_unique<Node>(*this, NodeId(id)));
       for (auto& [group, log] : groups_) node.sessions_[group] = log.open(id);
-      node.lanes = std::make_unique<Lanes>(
+      node.queues = std::make_unique<ConnectionQueues>(
           node, RouterOptions{.run = id, .clients = id == 1 ? clients : nullptr});
     }
     map.version = 1;
@@ -179,7 +179,7 @@ class MemoryCluster {
     const bool reads =
         !through_log && (class_of_request(command, args) == state::CommandClass::read ||
                          command.number == state::number::revisions);
-    node(at_node).lanes->submit(
+    node(at_node).queues->submit(
         {++last_ticket_, reads ? Way::read : Way::log, &command, view.db(), args}, {connection});
     return last_ticket_;
   }
@@ -199,8 +199,8 @@ class MemoryCluster {
     std::vector<std::pair<Node*, GroupId>> ready;
     for (auto& [id, node] : nodes_) {
       if (id == paused) continue;
-      node->lanes->turn();
-      for (auto& [ticket, answer] : node->lanes->take_answers()) replies_[ticket] = answer.text();
+      node->queues->turn();
+      for (auto& [ticket, answer] : node->queues->take_answers()) replies_[ticket] = answer.text();
       for (auto& [group, queue] : node->queues_) {
         if (!queue.empty() && (group != down || now_ - queue.front().asked >= seconds(10)))
           ready.emplace_back(node.get(), group);
@@ -238,7 +238,7 @@ class MemoryCluster {
     const uint64_t import = (from.value << 40) + ++imports_;
     send_operation(node(), to, state::BeginImport{import, from, slots}, [](const Reply&) {});
     send_operation(node(), to, state::MergeNames{.completes = true}, [](const Reply&) {});
-    Attempt attempt(node().lanes->coordinator(), to, seconds(1));
+    Attempt attempt(node().queues->coordinator(), to, seconds(1));
     std::map<GroupId, state::Lock> locks;
     locks[state::control_group];
     locks[from].slots = slots;
@@ -255,7 +255,7 @@ class MemoryCluster {
     settle();
   }
 
-  // No lock or decision is left, and every step has answered as it did in its rehearsal.
+  // No lock or decision is left, and every step has answered as it did in its speculation.
   void expect_clean() {
     for (int i = 0; i < 20; ++i) pass(milliseconds(200));
     for (const auto& [group, log] : groups_) {

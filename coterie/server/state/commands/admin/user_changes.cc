@@ -231,7 +231,7 @@ bool changes_users(const Entry& entry) {
   bool found = false;
   const Payload body = entry.body();
   // What follows a malformed block is not applied either.
-  static_cast<void>(each_block(body.view(), [&](const BlockView& block) {
+  static_cast<void>(each_section(body.view(), [&](const SectionView& block) {
     block.each([&](uint64_t, const CommandView& command) { found |= holds_user_change(command); });
   }));
   return found;

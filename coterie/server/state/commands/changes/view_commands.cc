@@ -155,15 +155,15 @@ Result<void> view_open(Execution& x) {
         "wait until they expire");
   }
   StateData& state = x.state_for_write();
-  // In a sharded cluster this is a rehearsal, and the groups open the view with a step each.
-  const bool is_rehearsal = x.context().rehearsal != nullptr;
-  lease.id = new_view_id(is_rehearsal ? Index() : state.applied, *x.chance());
+  // In a sharded cluster this is a speculation, and the groups open the view with a step each.
+  const bool is_speculation = x.context().speculation != nullptr;
+  lease.id = new_view_id(is_speculation ? Index() : state.applied, *x.chance());
   lease.db = x.db();
   lease.revision = state.revision;
   lease.time_ms = x.now_ms();
   lease.deadline_ms = x.now_ms() + lease.ttl_ms;
   describe_lease(x, lease, false);
-  if (!is_rehearsal) watch_for_views(state).add(state, lease);
+  if (!is_speculation) watch_for_views(state).add(state, lease);
   store_view(state, std::move(lease));
   return {};
 }

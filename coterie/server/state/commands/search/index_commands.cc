@@ -65,7 +65,7 @@ class Definitions {
     // So a small index is ready at once.
     const BuildRules first_step{
         .is_compact = rules.is_compact, .may_widen = rules.may_widen, .room = rules.room};
-    if (keys.has_backlog(first_step) && x_.context().rehearsal == nullptr)
+    if (keys.has_backlog(first_step) && x_.context().speculation == nullptr)
       keys.index_some(first_step);
     x_.reply().simple("OK");
     return {};

@@ -11,7 +11,7 @@
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/cancellation.h"
 #include "coterie/server/state/sharding/admission.h"
-#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/sharding/parallel_commit.h"
 
 namespace coterie::trial {
 
@@ -23,8 +23,8 @@ constexpr Duration bare_step_time = microseconds(20);
 uint64_t kind_of_call(const BareNode::Call& call, GroupId group) {
   if (call.command.empty()) return 0;
   const auto view = state::CommandView::trusted(call.command.view());
-  const bool is_operation =
-      view.command() == state::number::shard_operation || view.command() == state::number::staging;
+  const bool is_operation = view.command() == state::number::shard_operation ||
+                            view.command() == state::number::parallel_commit;
   return mix_seed(hash_of(is_operation ? view.arg(0).substr(0, 1) : "", view.command()),
                   group == state::control_group ? 1 : 0);
 }
@@ -40,7 +40,7 @@ bool only_prepares_a_move(const BareNode::Call& call) {
 bool is_of_a_resolver(const BareNode::Call& call) {
   if (call.command.empty()) return false;
   const auto view = state::CommandView::trusted(call.command.view());
-  const auto staging = state::staging_operation_of(view);
+  const auto staging = state::parallel_commit_operation_of(view);
   const auto operation = state::operation_of(view);
   return (staging && std::holds_alternative<state::Poll>(*staging)) ||
          (operation && std::holds_alternative<state::Abort>(*operation));
@@ -63,14 +63,14 @@ node::Ticket BareCluster::submit(NodeId at, uint64_t connection, const Payload& 
   std::vector<std::string_view> args;
   view.args(args);
   unanswered_[++last_ticket_] = node.self();
-  node.lanes().submit({last_ticket_, past_log ? Route::read : Route::log,
-                       state::command_by_number(view.command()), view.db(), args},
-                      {connection});
+  node.queues().submit({last_ticket_, past_log ? Route::read : Route::log,
+                        state::command_by_number(view.command()), view.db(), args},
+                       {connection});
   return last_ticket_;
 }
 
 void BareCluster::unblock(node::Ticket ticket) {
-  if (unanswered_.contains(ticket)) nodes_.at(unanswered_.at(ticket))->lanes().unblock(ticket);
+  if (unanswered_.contains(ticket)) nodes_.at(unanswered_.at(ticket))->queues().unblock(ticket);
 }
 
 std::vector<std::pair<node::Ticket, node::Response>> BareCluster::take_answers() {
@@ -79,7 +79,7 @@ std::vector<std::pair<node::Ticket, node::Response>> BareCluster::take_answers()
 
 void BareCluster::turn(BareNode& node) {
   node.turn();
-  for (auto& answer : node.lanes().take_answers()) {
+  for (auto& answer : node.queues().take_answers()) {
     if (unanswered_.erase(answer.first) == 0) world_.fail("a request is answered twice");
     answers_.push_back(std::move(answer));
   }

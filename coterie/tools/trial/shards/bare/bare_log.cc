@@ -10,7 +10,7 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/format/batch.h"
-#include "coterie/server/state/format/offers.h"
+#include "coterie/server/state/format/element_reservations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
@@ -68,7 +68,8 @@ state::ApplyEffects BareLog::append(EntryKind kind, std::string_view body) {
 state::ApplyEffects BareLog::append_request(SessionId session, const Payload& command) {
   const uint64_t number = session ? next_number(session) : 0;
   PayloadBuilder block;
-  state::encode_block_header(block, {session, number, session ? number - 1 : 0, 1}, command.size());
+  state::encode_section_header(block, {session, number, session ? number - 1 : 0, 1},
+                               command.size());
   block.append(command.view());
   return append(EntryKind::commands, block.view());
 }
@@ -93,14 +94,15 @@ uint64_t BareLog::next_number(SessionId session) const {
 state::ApplyEffects BareLog::run(SessionId session, const Payload& command) {
   state::ApplyEffects all = append_request(session, command);
   for (size_t i = 0; i < all.replies.size();) {
-    if (all.replies[i].reply.view() != state::offer_notice) {
+    if (all.replies[i].reply.view() != state::reservation_notice) {
       ++i;
       continue;
     }
-    const state::SessionReply offer = std::move(all.replies[i]);
+    const state::SessionReply reservation = std::move(all.replies[i]);
     all.replies.erase(all.replies.begin() + static_cast<ptrdiff_t>(i));
     const state::ApplyEffects more = append_request(
-        offer.session, bare_command(state::accept_offer_number, 0, {std::to_string(offer.number)}));
+        reservation.session,
+        bare_command(state::accept_reservation_number, 0, {std::to_string(reservation.number)}));
     all.replies.append_range(more.replies);
     all.published.append_range(more.published);
   }

@@ -23,7 +23,7 @@ class BareLog {
   SessionId open_session(NodeId node);
   state::ApplyEffects close_session(SessionId session);
   uint64_t next_number(SessionId session) const;
-  // The effects include those of the entries that accept its offers to waiting clients.
+  // The effects include those of the entries that accept its reservations for waiting clients.
   state::ApplyEffects run(SessionId session, const Payload& command);
   state::ApplyEffects stamp(int64_t now_ms);
 

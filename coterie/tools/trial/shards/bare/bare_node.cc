@@ -28,9 +28,9 @@ BareNode::BareNode(BareWorld& world, NodeId id, uint64_t run)
     : world_(world),
       id_(id),
       control_(node::snapshot_of(world.groups.at(state::control_group).log.state())),
-      lanes_(*this, router_of_run(world.router, run)),
-      mover_(*this, lanes_.coordinator(), bare_mover_options(world, id)),
-      repair_(*this, lanes_.coordinator(),
+      queues_(*this, router_of_run(world.router, run)),
+      mover_(*this, queues_.coordinator(), bare_mover_options(world, id)),
+      repair_(*this, queues_.coordinator(),
               {[](std::string_view) {}, [] { return true; }, world.router.patience}),
       controller_(*this,
                   {[&world] { return world.facts; }, [](std::string_view) {}, milliseconds(300)}) {
@@ -50,15 +50,15 @@ void BareNode::take(const BareWorld::Message& message) {
 }
 
 void BareNode::turn() {
-  lanes_.turn();
+  queues_.turn();
   mover_.turn();
   repair_.turn(world_.now);
   controller_.turn();
 }
 
 Instant BareNode::next_deadline() const {
-  if (lanes_.has_work()) return world_.now;
-  return std::min({lanes_.next_deadline(), mover_.next_deadline(), controller_.next_deadline()});
+  if (queues_.has_work()) return world_.now;
+  return std::min({queues_.next_deadline(), mover_.next_deadline(), controller_.next_deadline()});
 }
 
 shard::CallId BareNode::write(GroupId group, const state::CommandDefinition& command,
@@ -109,8 +109,8 @@ node::StateSnapshot BareNode::snapshot(GroupId group) const {
   return replica(group) != nullptr ? node::snapshot_of(*replica(group)) : nullptr;
 }
 
-Reply BareNode::dry_run(GroupId group, const state::Rehearse& request) const {
-  return replica(group)->rehearse(request);
+Reply BareNode::speculate(GroupId group, const state::Speculate& request) const {
+  return replica(group)->speculate(request);
 }
 
 std::shared_ptr<const void> BareNode::register_move(GroupId /*group*/,

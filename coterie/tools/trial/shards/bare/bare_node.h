@@ -10,7 +10,7 @@
 #include "coterie/server/shard/moves/mover.h"
 #include "coterie/server/shard/moves/slot_repair.h"
 #include "coterie/server/shard/placement/controller.h"
-#include "coterie/server/shard/router/lanes.h"
+#include "coterie/server/shard/router/connection_queues.h"
 #include "coterie/tools/trial/shards/bare/bare_log.h"
 
 namespace coterie::trial {
@@ -77,7 +77,7 @@ class BareNode final : public shard::Groups {
 
   std::map<GroupId, Link> links;
   Instant paused_until = {0};
-  shard::Lanes& lanes() { return lanes_; }
+  shard::ConnectionQueues& queues() { return queues_; }
 
   shard::CallId write(GroupId group, const state::CommandDefinition& command,
                       std::span<const std::string_view> args, shard::Done done,
@@ -89,7 +89,7 @@ class BareNode final : public shard::Groups {
   const node::Catalog* catalog() const override { return &catalogs_.newest(control_->data()); }
   node::StateSummary summary(GroupId group) const override;
   node::StateSnapshot snapshot(GroupId group) const override;
-  Reply dry_run(GroupId group, const state::Rehearse& request) const override;
+  Reply speculate(GroupId group, const state::Speculate& request) const override;
   std::shared_ptr<const void> register_move(GroupId group,
                                             const std::function<void()>& drop) override;
   std::vector<GroupId> led_here() const override;
@@ -116,7 +116,7 @@ class BareNode final : public shard::Groups {
   shard::CallId last_call_ = 0;
   std::map<shard::CallId, OpenCall> calls_;
   std::map<shard::Topic, Listener> listeners_;
-  shard::Lanes lanes_;
+  shard::ConnectionQueues queues_;
   shard::Mover mover_;
   shard::SlotRepair repair_;
   shard::Controller controller_;

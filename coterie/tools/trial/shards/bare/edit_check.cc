@@ -19,7 +19,7 @@ std::bitset<state::slots> slots_with_keys(const state::Keyspace& keyspace) {
 EditCheck::EditCheck(const state::Keyspace& keyspace) : slots_(slots_with_keys(keyspace)) {}
 
 std::optional<std::string> EditCheck::follow(const state::Keyspace& keyspace, Random& random) {
-  for (sender_.begin_round(keyspace, true); !sender_.round_ended();) {
+  for (sender_.begin_iteration(keyspace, true); !sender_.iteration_ended();) {
     if (!receiver_.take(sender_.next(size_t{64} << random.below(8)).view(), 0))
       return "an edit of a key is malformed";
   }
