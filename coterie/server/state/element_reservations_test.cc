@@ -112,7 +112,7 @@ TEST_F(OffersTest, APushThroughTheSameNodeNeedsNone) {
 
 TEST_F(OffersTest, BelowTheirFeatureLevelAPushServesAtOnce) {
   LogDriver old;
-  old.feature_level = first_level_of(Old::reservations) - 1;
+  old.feature_level = first_level_of(Old::element_reservations) - 1;
   old.accepts_reservations = false;
   const SessionId worker = old.open(1), pusher = old.open(2);
   old.run(worker, {"BLPOP", "k", "0"});

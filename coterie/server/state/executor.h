@@ -168,7 +168,7 @@ class Executor {
   // Serves the waiter if it may be served now, or gives it a reservation.
   void ask_again(Waiter waiter, std::string_view key);
   void run_waiter(const Waiter& waiter, std::string_view key);
-  void reservation(const Waiter& waiter, const Supply& supply);
+  void reserve_element(const Waiter& waiter, const Supply& supply);
   void tell_node(const Waiter& waiter, Reply reply);
 
   StateData& state_;

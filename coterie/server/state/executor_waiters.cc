@@ -145,9 +145,9 @@ void Executor::time_out(uint64_t waiter_id) {
     return;
   }
   // It must not be told that there was nothing while its keys hold reserved elements.
-  if (!state_.predates(Old::reservations)) {
+  if (!state_.predates(Old::element_reservations)) {
     if (const auto supply = supply_for(state_, waiter, waiter.keys))
-      return reservation(waiter, *supply);
+      return reserve_element(waiter, *supply);
   }
   if (waits_to_claim(waiter)) {
     ask_again(waiter, "");
@@ -157,7 +157,7 @@ void Executor::time_out(uint64_t waiter_id) {
   answer(waiter, reply_of_timeout());
 }
 
-void Executor::reservation(const Waiter& waiter, const Supply& supply) {
+void Executor::reserve_element(const Waiter& waiter, const Supply& supply) {
   const bool is_silent = state_.waiters.has_lapsed_reservation(waiter.session);
   const int64_t until_ms =
       is_silent ? ElementReservation::lapsed : state_.now_ms + reservation_holds_ms;
@@ -319,14 +319,14 @@ bool Executor::is_intercepted(const Waiter& waiter, std::string_view key) {
 
 void Executor::ask_again(Waiter waiter, std::string_view key) {
   if (is_intercepted(waiter, key)) return;
-  if (!state_.predates(Old::reservations)) {
+  if (!state_.predates(Old::element_reservations)) {
     // A consumer reads all its streams whenever it is asked.
     const Bytes pushed(key);
     const auto supply = supply_for(
         state_, waiter,
         waiter.needs_streams ? std::span<const Bytes>(waiter.keys) : std::span(&pushed, 1));
     if (supply && supply->reserved) return;
-    if (supply && waiter.session != sender_) return reservation(waiter, *supply);
+    if (supply && waiter.session != sender_) return reserve_element(waiter, *supply);
   }
   run_waiter(waiter, key);
 }

@@ -136,7 +136,7 @@ void JudgedState::look_at_clients(SessionId session, uint64_t last_sent,
 }
 
 void JudgedState::look_at_taking(const Waiter& waiter) {
-  if (!waiter.takes || state_.predates(Old::reservations)) return;
+  if (!waiter.takes || state_.predates(Old::element_reservations)) return;
   if (last_request_.first != waiter.request.first || cancellations_.contains(last_request_)) {
     fail(fmt::format("{} takes an element although nothing shows that its client is still there",
                      describe(waiter.command)));
