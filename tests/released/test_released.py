@@ -5,6 +5,7 @@ import itertools
 import json
 import os
 import pathlib
+import shutil
 import tarfile
 import unittest
 
@@ -33,9 +34,22 @@ class Released(unittest.TestCase):
         if recorded.get("answers"):
             self.assertEqual(make.newer_types.answers(make.newer_types.connect(node.resp_port), make.PREFIXES), recorded["answers"])
 
+    def memory_credit(self, cluster, recorded):
+        """Measured on a copy of the data at level 18, where every answer is still as it was recorded."""
+        copy = harness.Cluster(1, [*cluster.flags, "--feature-level-max", "18"])
+        self.addCleanup(copy.close)
+        shutil.copytree(cluster[1].data, copy[1].data)
+        self.check_newer_types(copy.start()[1], recorded)
+        credit = copy[1].client().info("memory").get("memory_credit", 0)
+        copy.kill_all()
+        return credit
+
     def test_the_data_are_all_there(self):
         for cluster, recorded in itertools.chain(self.each(), self.each(["--tiering", "yes", "--tiering-cache", "0"])):
+            if recorded.get("answers"):  # level 19 adds the credit to maxmemory
+                recorded["answers"][1] = str([b"maxmemory", b"%d" % (2**30 + self.memory_credit(cluster, recorded))])
             cluster.start()
+            harness.wait_until(lambda: cluster[1].status()["feature_level"] >= 19, "the newest feature level")
             self.check_newer_types(cluster[1], recorded)
             client = make.connect(cluster[1].resp_port)
             for name, got, want in make.expected(client):
