@@ -139,7 +139,9 @@ std::unique_ptr<ValueCommands> value_delta(std::string_view key, const Value& be
   if (after.is(ValueType::vector_set) &&
       shape_of_vectors(before.fields()) != shape_of_vectors(after.fields()))
     return nullptr;
-  if (after.is(ValueType::json) && !can_change_in_steps(before.json(), after.json()))
+  // A server without JSON holds the document's text as a string.
+  if (after.is(ValueType::json) &&
+      (!target.has_documents() || !can_change_in_steps(before.json(), after.json())))
     return nullptr;
   auto differ = Differ::between(before, after);
   if (differ == nullptr) return nullptr;
