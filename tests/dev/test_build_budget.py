@@ -37,10 +37,10 @@ class BuildBudget(unittest.TestCase):
         self.assertGreater(cost, budget * 0.8, "The build has become cheaper: lower the budget, so that it stays so")
 
     def test_the_first_start(self):
-        self.check(objects_of("coterie"), 640)
+        self.check(objects_of("coterie"), 625)
 
     def test_what_the_tests_add(self):
-        self.check(dict(objects_of("tier_server").items() - objects_of("coterie").items()), 915)
+        self.check(dict(objects_of("tier_server").items() - objects_of("coterie").items()), 895)
 
     def test_no_hot_source_has_been_moved_away(self):
         listed = (SOURCE / "cmake/hot_sources.txt").read_text().splitlines()[1:]
