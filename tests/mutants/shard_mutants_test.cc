@@ -77,7 +77,8 @@ std::vector<Trap> traps() {
           {"shard-move-misses-flush", flushes, {}},
           {"shard-flush-misses-moved-slots", flushes, {}},
           {"shard-script-calls-unchecked", accounts, {}},
-          {"shard-late-key-seen-at-old-time", chains, {}},
+          // Seed 1 makes a snapshot after nearly every entry, and takes minutes with these scripts.
+          {"shard-late-key-seen-at-old-time", chains, {}, 2},
           {"shard-step-at-own-time", deadlines, {}},
           {"shard-locked-key-expires", deadlines, {}},
           {"shard-locked-key-evicted", evictions, {}},
