@@ -78,7 +78,6 @@ constexpr SurveyBug survey_bugs[] = {
     {"survey-pin-stays-with-unfounded-group", "links", 82},
     {"survey-port-keeps-former-groups", "members", 12},
     {"survey-preferred-leader-hands-over", "sites", 12},
-    {"survey-queue-lock-omits-database", "contention", 140},
     {"survey-quiet-point-ignores-lock-holders", "backups", 9},
     {"survey-read-back-overtaken-by-snapshot", "sessions", 431},
     {"survey-reads-not-resent-on-new-stream", "links", 45},

@@ -21,6 +21,7 @@ namespace coterie {
 struct CommandWords {
   CommandWords(std::initializer_list<std::string_view> all) : words(all.begin(), all.end()) {}
   template <class Word>
+  // NOLINTNEXTLINE(google-explicit-constructor): tests pass their lists of words as they are
   CommandWords(const std::vector<Word>& all) : words(all.begin(), all.end()) {}
 
   const state::CommandDefinition& definition() const;  // REQUIRES: there is such a command
