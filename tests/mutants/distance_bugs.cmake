@@ -21,5 +21,5 @@ storage_bug(distance-stale-answer-not-validated StaleRounds.AreValidatedInEveryG
 storage_bug(distance-sync-announced-early EarlyCommits.ALeaderAnnouncesItsSyncOnceToADistantFollower)
 storage_bug(distance-sync-outlives-term EarlyCommits.AnAnnouncementEndsWithItsTerm)
 storage_bug(distance-window-stays-small DistantNodes.ASnapshotFillsTheLink)
-storage_bug(shard-delegate-ignores-other-votes DelegatedDecisions.AbortIfAKeyOfAnotherGroupHasExpiredMeanwhile)
-storage_bug(survey-delegate-serves-nobody DelegatedDecisions.ServeThoseWhoWaitIfTheGroupHasVotedAlready)
+storage_bug(distance-delegate-ignores-other-votes DelegatedDecisions.AbortIfAKeyOfAnotherGroupHasExpiredMeanwhile)
+storage_bug(distance-delegate-serves-nobody DelegatedDecisions.ServeThoseWhoWaitIfTheGroupHasVotedAlready)

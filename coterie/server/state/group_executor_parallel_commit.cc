@@ -265,7 +265,8 @@ Reply GroupExecutor::finish_prepared(const FinishPrepared& finish_prepared) {
 // REQUIRES: it holds its locks
 void GroupExecutor::decide(const TransactionId& id, const Terms& others) {
   const Terms own = decode_prepared_part(find_prepared(state_, id)->parts).terms;
-  const Terms votes[] = {own, COTERIE_MUTANT("shard-delegate-ignores-other-votes") ? own : others};
+  const Terms votes[] = {own,
+                         COTERIE_MUTANT("distance-delegate-ignores-other-votes") ? own : others};
   carry_out(decision_of(id, votes));
 }
 
