@@ -6,6 +6,9 @@
 #include <string_view>
 #include <vector>
 
+#include <fmt/format.h>
+
+#include "coterie/base/text/readable.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::server {
@@ -61,6 +64,22 @@ std::optional<state::SettingValues> TurnRunner::unannounced_parameters() const {
   return known;
 }
 
+void TurnRunner::warn_of_resets(const state::SettingValues& values) const {
+  const state::ClusterSettings& settings = node_.catalog()->settings();
+  const auto recorded = settings.started_with.find(self_);
+  if (recorded == settings.started_with.end()) return;
+  for (const auto& [name, before] : recorded->second) {
+    const state::ClusterSetting* setting = state::find_cluster_setting(name);
+    if (setting == nullptr || values.contains(name) || setting->print(settings) != before) continue;
+    const std::string usual = setting->print(settings.defaults());
+    if (usual == before) continue;
+    world_.log(world::LogLevel::warning,
+               fmt::format("this node is no longer started with {}, so the cluster's value returns "
+                           "from '{}' to '{}'",
+                           name, readable(before), usual));
+  }
+}
+
 void TurnRunner::announce_parameters() {
   if (!can_announce()) return;
   announce_at_ = turn_time_ + announce_interval;
@@ -68,6 +87,7 @@ void TurnRunner::announce_parameters() {
   if (!values) return;
   const std::string node = std::to_string(self_.value);
   std::vector<std::string_view> args{node};
+  warn_of_resets(*values);
   // After a start without any values, all of them are new.
   if (is_overridden(*values)) node_.router().write({}, configure_command(), 0, args, {});
   for (const auto& [name, text] : *values) args.insert(args.end(), {name, text});

@@ -47,6 +47,7 @@ class TurnRunner final : public world::Process {
   bool can_announce() const;
   bool is_overridden(const state::SettingValues& values) const;
   std::optional<state::SettingValues> unannounced_parameters() const;  // REQUIRES: can_announce()
+  void warn_of_resets(const state::SettingValues& values) const;
   void announce_parameters();
 
   world::World& world_;
