@@ -4,24 +4,11 @@
 #include <fmt/format.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/redis_quotes.h"
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
 
 namespace coterie::cli {
-
-namespace {
-
-std::string quoted_for_writes(std::string_view word) {
-  std::string quoted = "\"";
-  for (const char c : word) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') quoted += '\\';
-    quoted += byte < ' ' || byte > '~' ? fmt::format("\\x{:02x}", byte) : std::string(1, c);
-  }
-  return quoted + '"';
-}
-
-}  // namespace
 
 int quote_command(Arguments arguments) {
   const std::string who = "coterie quote";
@@ -33,7 +20,7 @@ int quote_command(Arguments arguments) {
   // The other words are data, even if they look like flags.
   if (arguments[0].starts_with('-')) return flags.parse(arguments.first(1)).value_or(exit_usage);
   std::string line;
-  for (const std::string& word : arguments) line += quoted_for_writes(word) + ' ';
+  for (const std::string& word : arguments) line += in_redis_quotes(word) + ' ';
   line.back() = '\n';
   if (std::fputs(line.c_str(), stdout) >= 0 && std::fflush(stdout) == 0) return exit_done;
   std::perror(who.c_str());

@@ -154,21 +154,11 @@ std::string as_toml(const std::string& text) {
   return out.str();
 }
 
-// "100mb" stays when the value is 104857600.
-bool means(const toml::node& node, const server::ParameterValue& value) {
-  const server::Parameter& parameter = *server::find_parameter(value.name);
-  server::Settings of_node;
-  state::SettingValues of_cluster;
-  if (!parameter.assign(as_text(node).value_or(""), of_node, of_cluster)) return false;
-  return value.text ==
-         (of_cluster.empty() ? parameter.value_for_file(of_node, {}) : of_cluster.begin()->second);
-}
-
 // REQUIRES: parse_config() takes `content`, which is empty or ends with a line end
 void put_value(std::string& content, const server::ParameterValue& value) {
   const toml::table table = toml::parse(content);
   const toml::node* old = table.get(table.contains(value.name) ? value.name : value.alias);
-  if (old != nullptr && !means(*old, value)) {
+  if (old != nullptr && !text_means(as_text(*old).value_or(""), value)) {
     const size_t begin = offset_of(content, old->source().begin);
     content.replace(begin, offset_of(content, old->source().end) - begin, as_toml(value.text));
   } else if (old == nullptr && !value.is_default) {
@@ -221,6 +211,22 @@ Result<void> check_not_empty(const Settings& settings, const std::string& path) 
       fmt::format("{}: [cluster] names no node, expected a line 1 = \"HOST:PORT\" for each; "
                   "a single node needs no [cluster]",
                   nodes->second.place));
+}
+
+bool text_means(std::string_view text, const server::ParameterValue& value) {
+  const server::Parameter& parameter = *server::find_parameter(value.name);
+  server::Settings of_node;
+  state::SettingValues of_cluster;
+  if (parameter.fixed() || !parameter.assign(text, of_node, of_cluster)) return false;
+  return value.text ==
+         (of_cluster.empty() ? parameter.value_for_file(of_node, {}) : of_cluster.begin()->second);
+}
+
+std::string config_text(const Settings& settings) {
+  std::string text;
+  for (const auto& [name, setting] : settings)
+    text += fmt::format("{} = {}\n", name, as_toml(setting.text));
+  return text;
 }
 
 Result<std::string> with_values(std::string content, const std::string& path,

@@ -34,6 +34,12 @@ Result<Settings> parse_config(std::string_view content, const std::string& path)
 // that was not saved completely, and it would turn a member of a cluster into a single node.
 Result<void> check_not_empty(const Settings& settings, const std::string& path);
 
+// The file that parse_config() turns into these settings.
+std::string config_text(const Settings& settings);
+
+// Whether the text is another way to write the value, as "100mb" is for 104857600.
+bool text_means(std::string_view text, const server::ParameterValue& value);
+
 // CONFIG REWRITE. Values that the file names are replaced where they stand, others are added unless
 // they are the default; all else stays, comments too.
 Result<std::string> with_values(std::string content, const std::string& path,

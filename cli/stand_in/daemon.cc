@@ -92,6 +92,10 @@ Result<void> Daemon::detach() {
   ::_exit(WIFEXITED(status) ? WEXITSTATUS(status) : exit_software);
 }
 
+void Daemon::ask_for_time() const {
+  tell_supervisor(supervisor_, "STATUS=Loading the data\nEXTEND_TIMEOUT_USEC=90000000");
+}
+
 Result<void> Daemon::announce_ready() {
   Result<void> written;
   if (!pid_file_.empty()) {
@@ -102,7 +106,7 @@ Result<void> Daemon::announce_ready() {
     struct stat facts {};
     has_pid_file_ = ::fstat(file.fd(), &facts) == 0 && S_ISREG(facts.st_mode);  // not /dev/null
   }
-  tell_supervisor(supervisor_, "READY=1");
+  tell_supervisor(supervisor_, "STATUS=Ready to accept connections\nREADY=1");
   if (const os::Descriptor first = std::move(to_first_process_); first.is_open()) {
     if (log_file_.empty()) send_output_to("/dev/null");
     static_cast<void>(os::write_all(first.fd(), "+"));

@@ -19,6 +19,8 @@ class Daemon {
   // With `daemonize`, it returns in a new process. The first one exits when the node is ready, or
   // with the node's exit code. REQUIRES: this process has one thread
   Result<void> begin();
+  // Keeps systemd from ending a long load. Any thread may call it, about once a second.
+  void ask_for_time() const;
   // An error concerns only the pid file. As in Redis, it is no reason to stop.
   Result<void> announce_ready();
   // Opens the log file again if it was renamed or removed.

@@ -42,7 +42,7 @@ server::ServeOptions options_for_loading(const server::ServeOptions& wanted,
 }
 
 // Returns once the node is ready. Negative: it has not come so far.
-pid_t start_loading_node(server::ServeOptions options) {
+pid_t start_loading_node(server::ServeOptions options, const std::function<void()>& after_fork) {
   os::Pipe ready;
   if (ready.open() != 0) return -1;
   std::fflush(nullptr);
@@ -55,6 +55,7 @@ pid_t start_loading_node(server::ServeOptions options) {
     ::_exit(server::run_server(options));
   }
   ready.write_end.reset();
+  after_fork();
   if (char byte = 0; ::read(ready.read_end.fd(), &byte, 1) == 1) return child;
   if (child > 0) os::reap(child);
   return -1;
@@ -74,23 +75,8 @@ bool imports_everything(const std::string& source, const std::string& socket) {
 
 }  // namespace
 
-std::string redis_data_to_load(const Translation& translation) {
-  namespace fs = std::filesystem;
-  std::error_code error;
-  // A file that cannot be examined counts, so that the load says what is wrong.
-  const auto is_there = [&](const fs::path& path) {
-    return fs::symlink_status(path, error).type() != fs::file_type::not_found;
-  };
-  if (translation.appends) {
-    const fs::path manifest =
-        fs::path(translation.append_folder) / (translation.append_file + ".manifest");
-    if (is_there(manifest)) return fs::absolute(manifest, error);
-    if (is_there(translation.append_file)) return fs::absolute(translation.append_file, error);
-  }
-  return is_there(translation.rdb_file) ? fs::absolute(translation.rdb_file, error) : "";
-}
-
-Result<void> load_redis_data(const std::string& source, const server::ServeOptions& options) {
+Result<void> load_redis_data(const std::string& source, const server::ServeOptions& options,
+                             const std::function<Result<void>()>& after_fork) {
   namespace fs = std::filesystem;
   std::signal(SIGCHLD, SIG_DFL);  // if it were ignored, no exit code would be known
   COTERIE_TRY(private_folder, DataFolder::make_temporary());
@@ -98,17 +84,23 @@ Result<void> load_redis_data(const std::string& source, const server::ServeOptio
   const server::ServeOptions loading = options_for_loading(options, socket);
   std::error_code error;
   fs::remove_all(loading.data, error);
-  const pid_t node = error ? -1 : start_loading_node(loading);
-  const bool is_imported = node > 0 && imports_everything(source, socket);
+  Result<void> goes_on;
+  const pid_t node = error ? -1 : start_loading_node(loading, [&] { goes_on = after_fork(); });
+  const bool is_imported = node > 0 && goes_on && imports_everything(source, socket);
   const bool has_ended = node > 0 && ::kill(node, SIGTERM) == 0 && os::reap(node) == 0;
   if (is_imported && has_ended) {
-    fs::rename(loading.data, options.data, error);
+    if (const std::string aside = options.data + ".replaced"; fs::exists(options.data, error)) {
+      fs::remove_all(aside, error);
+      fs::rename(options.data, aside, error);
+    }
+    if (!error) fs::rename(loading.data, options.data, error);
     if (!error)
       error.assign(os::sync_folder(fs::path(options.data).parent_path()), std::generic_category());
     if (!error) return {};
   }
   if (error) return fail(Fault::io, fmt::format("{}: {}", readable(loading.data), error.message()));
   fs::remove_all(loading.data, error);
+  COTERIE_CHECK(goes_on);
   return fail(
       Fault::corrupt,
       fmt::format(

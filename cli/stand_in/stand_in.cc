@@ -13,14 +13,18 @@
 #include "cli/common/program.h"
 #include "cli/common/redis_files.h"
 #include "cli/serve/serve_options.h"
+#include "cli/stand_in/conf_rewrite.h"
 #include "cli/stand_in/daemon.h"
 #include "cli/stand_in/data_folder.h"
+#include "cli/stand_in/file_record.h"
 #include "cli/stand_in/first_load.h"
-#include "cli/stand_in/load_marker.h"
+#include "cli/stand_in/node_config.h"
+#include "cli/stand_in/saved_files.h"
 #include "cli/subcommands.h"
 #include "cli/version.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/serve/loading_port.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
 
 namespace coterie::cli {
@@ -41,6 +45,8 @@ int refuse_to_stand_in(const Error& error) {
       return exit_unavailable;
     case Fault::io:
       return exit_input_output;
+    case Fault::timed_out:
+      return exit_try_later;
     default:
       return exit_config;
   }
@@ -56,6 +62,8 @@ int print_stand_in_help(Arguments arguments) {
   flags.argument("FILE", text, "a redis.conf, or - for standard input", false);
   flags.on("--check-config", is_on,
            "check the configuration, name the directives without effect, and exit");
+  flags.text("--write-config", "FILE", text,
+             "write the same settings as a file for `coterie serve --config`, and exit");
   flags.on("--version", is_on, "print the version as redis-server does");
   flags.epilogue(
       "Each directive is also a flag, and so are the settings of `coterie serve`: coterie stand-in "
@@ -64,12 +72,10 @@ int print_stand_in_help(Arguments arguments) {
 }
 
 server::AclFile acl_file_of_directives(std::string users) {
-  const auto refusal =
-      fail(Fault::invalid, "the users are in the configuration, not in an aclfile");
-  return {.path = "(the user directives)",
-          .text_at_start = std::move(users),
-          .read = [=] { return refusal; },
-          .write = [=](std::string_view) { return refusal; }};
+  server::AclFile file;
+  file.path = "(the user directives)";
+  file.text_at_start = std::move(users);
+  return file;
 }
 
 Result<server::ServeOptions> stand_in_options(const Translation& translation) {
@@ -86,9 +92,6 @@ Result<server::ServeOptions> stand_in_options(const Translation& translation) {
                                                             std::string_view(by_default) != "no");
   node.limits.request = translation.request_limits;
   node.build = build_name();
-  node.rewrite_file = [](const auto&) {
-    return fail(Fault::invalid, "a stand-in never changes Redis' files: edit the configuration");
-  };
   if (!translation.users.empty()) {
     node.acl_file = acl_file_of_directives(translation.users);
     COTERIE_CHECK(
@@ -105,35 +108,39 @@ std::string without_effect_text(const Translation& translation) {
 // From the choice of its folder to its end. The current folder is that of `dir`.
 class StandInNode {
  public:
-  StandInNode(const Translation& translation, server::ServeOptions options)
-      : translation_(translation),
-        options_(std::move(options)),
+  StandInNode(const RedisConf& conf, const Translation& translation, server::ServeOptions options)
+      : conf_(conf),
+        translation_(translation),
         daemon_(translation),
-        source_(redis_data_to_load(translation)) {}
+        data_(translation),
+        options_(std::move(options)) {}
 
-  Result<int> run(bool may_share_dir) {
+  Result<int> run() {
     COTERIE_CHECK(daemon_.begin());
-    COTERIE_TRY(folder, choose_folder(may_share_dir));
+    COTERIE_TRY(folder, choose_folder(conf_.dir.empty() || conf_.dir.lexically_normal() == "."));
     options_.data = folder.path();
-    const bool loads = !source_.empty() && is_alone() && !is_there(folder.path());
-    if (loads) {
-      COTERIE_CHECK(check_not_loaded_before(source_, folder.path()));
-      fmt::print(stderr, "{}: loading {}\n", stand_in_name, readable(source_));
-      COTERIE_CHECK(load_redis_data(source_, options_));
-    }
-    if (!source_.empty() && is_there(folder.path())) mark_as_loaded(source_, folder.path(), loads);
+    COTERIE_CHECK(open_port_and_load());
+    if (is_durable()) prepare_dumps();
     server::AclFile& users = options_.node_parameters.acl_file;
     const bool has_users = !users.path.empty();
     const std::filesystem::path marker = folder.path() / users_marker;
     if (!has_users && is_there(marker)) users = acl_file_of_directives("");
     users.replaces_users = users.replaces_users || is_alone();
+    if (!conf_.file.empty()) {
+      options_.node_parameters.rewrite_file = [this, marker,
+                                               password = options_.password](const auto& values) {
+        return rewrite_conf(values, password, marker);
+      };
+    }
     options_.each_second = [this] { daemon_.follow_log_rotation(); };
     options_.on_ready = [&](world::World& world) {
       if (has_users) std::ofstream(marker).close();
       if (!has_users) ::unlink(marker.c_str());
       announce(world);
     };
-    return server::run_server(options_);
+    const int code = server::run_server(options_);
+    if (saved_files_ != nullptr) saved_files_->finish();
+    return code;
   }
 
  private:
@@ -142,13 +149,83 @@ class StandInNode {
   }
   bool is_alone() const { return options_.join == nullptr && options_.cluster.size() <= 1; }
 
+  bool is_durable() const { return options_.node_parameters.stand_in == server::StandIn::durable; }
+  bool shares_dir() const { return options_.data != data_.dump.string() + ".coterie"; }
+
+  // Like Redis, it lets clients wait while it loads few data. Test fixtures do not expect LOADING.
+  Result<void> open_port_and_load() {
+    constexpr uintmax_t few_bytes = 2u << 20;
+    const auto open_port = [this](Instant answers_from) -> Result<void> {
+      COTERIE_TRY(port, server::LoadingPort::open(options_, answers_from,
+                                                  [this] { daemon_.ask_for_time(); }));
+      options_.loading_port = std::move(port);
+      return {};
+    };
+    if (!is_durable()) return open_port(Instant::never());
+    const Instant now = world::monotonic_now(), later = now + seconds(2);
+    const bool has_folder = is_there(options_.data);
+    COTERIE_TRY(loads,
+                is_alone() ? is_load_due(data_, options_.data, shares_dir()) : Result<bool>(false));
+    if (!loads) return open_port(has_folder ? later : Instant::never());
+    const std::string source = data_.source();
+    fmt::print(stderr, "{}: loading {}{}\n", stand_in_name, readable(source),
+               has_folder ? ", which has changed. The node's data move to " +
+                                readable(options_.data) + ".replaced"
+                          : "");
+    return load_redis_data(source, options_, [&] {
+      return open_port(data_.size_of(source) < few_bytes ? later : now);
+    });
+  }
+
+  void prepare_dumps() {
+    server::DumpOptions& dump = options_.dump;
+    if (translation_.saves && !translation_.settings.contains("save"))
+      options_.node_parameters.save_points = server::default_save_points;
+    dump.appends = translation_.appends;
+    if (shares_dir()) {
+      dump.refusal = "the dump is that of another server: give this one its own dir or dbfilename";
+      return;
+    }
+    if (options_.read_keys) {
+      dump.refusal =
+          "this node encrypts its disk, and a dump would be plaintext: use `coterie backup`, or "
+          "`coterie export --plaintext`";
+    }
+    const std::optional<FileRecord> before = FileRecord::read(options_.data);
+    dump.lacks_writes = before ? !before->is_complete : is_there(options_.data);
+    dump.files = saved_files_ =
+        std::make_shared<SavedFiles>(data_, options_.data, record_start(data_, options_.data));
+  }
+
+  // A password from a flag, a variable or a file stays there, unless CONFIG SET has changed it.
+  Result<void> rewrite_conf(std::vector<server::ParameterValue> values,
+                            const std::string& first_password,
+                            const std::filesystem::path& marker) const {
+    bool has_users = false;
+    for (server::ParameterValue& value : values) {
+      if (value.name == "requirepass") value.is_default = value.text == first_password;
+      has_users = has_users || value.name == "user";
+    }
+    const auto is_of_other_file = [this](const Directive& one) {
+      const std::string file = one.place.substr(0, one.place.rfind(':'));
+      return one.name == "user" && file != one.place &&
+             std::filesystem::path(file).filename() !=
+                 readable(std::filesystem::path(conf_.file).filename().string());
+    };
+    if (has_users && std::ranges::any_of(conf_.directives, is_of_other_file))
+      return fail(Fault::invalid,
+                  "an included file has users, who would be named twice: use an aclfile");
+    if (has_users) std::ofstream(marker).close();
+    return rewrite_redis_conf(conf_.file, values);
+  }
+
   Result<DataFolder> choose_folder(bool may_share_dir) {
     std::error_code error;
     const std::filesystem::path dir = std::filesystem::current_path(error);
     const std::string path = dir / (translation_.rdb_file + ".coterie");
     server::Settings& node = options_.node_parameters;
     node.config = [this, dir] { return shown_directives(dir); };
-    if (!translation_.saves && !translation_.appends && source_.empty() && !is_there(path) &&
+    if (!translation_.saves && !translation_.appends && data_.source().empty() && !is_there(path) &&
         is_alone() && options_.cluster.empty()) {
       node.stand_in = server::StandIn::temporary;
       options_.fsync = store::FsyncMode::never;
@@ -165,6 +242,9 @@ class StandInNode {
 
   server::ConfigTable shown_directives(const std::string& dir) const {
     server::ConfigTable table{{"dir", dir},
+                              {"dbfilename", translation_.rdb_file},
+                              {"appenddirname", translation_.append_folder},
+                              {"appendfilename", translation_.append_file},
                               {"daemonize", translation_.daemonizes ? "yes" : "no"},
                               {"logfile", translation_.log_file},
                               {"pidfile", translation_.pid_file}};
@@ -185,23 +265,33 @@ class StandInNode {
     } else {
       world.log(info, fmt::format("keeps its data in {}", readable(options_.data)));
     }
-    if (!source_.empty()) {
-      world.log(warning, fmt::format("{} is neither read nor updated any more, not even by SAVE: "
-                                     "back this node up with `coterie backup`",
-                                     readable(source_)));
-    } else if (const auto files = redis_files_in("."); !files.empty()) {
+    if (const std::string& refusal = options_.dump.refusal;
+        !refusal.empty() && !data_.source().empty()) {
+      world.log(warning,
+                fmt::format("{} is not updated: {}", readable(data_.source().string()), refusal));
+    } else if (const auto files = redis_files_in("."); data_.source().empty() && !files.empty()) {
       world.log(warning, redis_files_text(files) + ". " + redis_files_advice);
     }
   }
 
+  const RedisConf& conf_;
   const Translation& translation_;
-  server::ServeOptions options_;
   Daemon daemon_;
-  const std::string source_;
+  const RedisData data_;
+  std::shared_ptr<SavedFiles> saved_files_;
+  server::ServeOptions options_;  // the thread of its loading port calls the daemon
 };
 
 Result<int> run_stand_in(std::vector<std::string> words) {
   const bool check_only = std::erase(words, "--check-config") > 0;
+  std::filesystem::path node_config;
+  if (const auto flag = std::ranges::find(words, "--write-config"); flag != words.end()) {
+    if (flag + 1 == words.end() || flag[1].empty())
+      return fail(Fault::invalid, "--write-config needs the name of a new file");
+    std::error_code error;
+    node_config = std::filesystem::absolute(flag[1], error);
+    words.erase(flag, flag + 2);
+  }
   COTERIE_TRY(conf, read_redis_conf(words));
   COTERIE_TRY(translation, translate_directives(conf.directives));
   if (!conf.dir.empty() && ::chdir(conf.dir.c_str()) != 0) {
@@ -210,9 +300,11 @@ Result<int> run_stand_in(std::vector<std::string> words) {
   }
   COTERIE_TRY(options, stand_in_options(translation));
   options.node_parameters.config_file = conf.file;
-  if (!check_only)
-    return StandInNode(translation, std::move(options))
-        .run(conf.dir.empty() || conf.dir.lexically_normal() == ".");
+  if (!node_config.empty()) {
+    COTERIE_CHECK(write_node_config(translation, node_config));
+    return exit_done;
+  }
+  if (!check_only) return StandInNode(conf, translation, std::move(options)).run();
   const std::string& addresses = translation.settings.at("listen").text;
   fmt::print("the configuration is good: {} directives, listen {}\n", conf.directives.size(),
              addresses.substr(0, addresses.rfind(',')));

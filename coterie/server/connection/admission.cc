@@ -17,6 +17,7 @@
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/connection/topology/topology.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -234,6 +235,18 @@ std::optional<Admission> admit_beside_import(Services& services, Client& client,
   return rejected(services, client, command, importing_error);
 }
 
+// For a stand-in that was told to follow another server. Sentinels go on talking through its channels.
+std::optional<Admission> admit_beside_successor(Services& services, Client& client,
+                                                const CommandDefinition& command, Words args) {
+  const bool uses_data = command.has(flag_runs_transaction)
+                             ? client.transaction().has_state_commands()
+                             : needs_data(command) && !command.has(flag_pubsub);
+  if (!uses_data) return std::nullopt;
+  return rejected(services, client, command,
+                  fmt::format("{} {}", writes(services, command, args) ? "READONLY" : "MASTERDOWN",
+                              successor_text(*services.settings().successor)));
+}
+
 // For a node that has just started. None: the request may go on. Because of this check, nothing behind
 // it asks for a feature up to Feature::baseline.
 std::optional<Admission> admit_to_old_data(Services& services, Client& client,
@@ -276,6 +289,9 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
   }
   if (is_loading_import(services.view().catalog())) [[unlikely]] {
     if (const auto stop = admit_beside_import(services, client, command)) return *stop;
+  }
+  if (services.settings().successor) [[unlikely]] {
+    if (const auto stop = admit_beside_successor(services, client, command, args)) return *stop;
   }
   Admission admission{Disposition::execute, &command};
   if (client.transaction().active() && !command.has(flag_runs_in_multi))

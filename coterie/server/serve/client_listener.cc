@@ -33,22 +33,24 @@ constexpr const char* tls_only =
 
 class ClientListener::Impl final : public ConnectionEvents {
  public:
-  Impl(world::NetWorld& world, ClientLimits limits, StreamFactory factory)
+  Impl(world::NetWorld& world, const ClientPorts& ports, ClientLimits limits, StreamFactory factory)
       : world_(world),
+        ports_(ports),
         limits_(limits),
         factory_(std::move(factory)),
         listener_(world.poller(), world.timers(), "clients",
                   [&world](LogLevel level, const std::string& line) { world.log(level, line); }) {}
 
-  Result<void> start(const ClientAddresses& addresses, world::TlsPort* tls);
+  void start(world::TlsPort* tls);
+  Result<void> accept_at(ClientSockets sockets);
   void shut_down();
   void stop_accepting();
 
   void readable(ClientConnection& connection) override;
   void changed(ClientConnection& connection) override;
 
-  uint16_t port() const { return port_; }
-  uint16_t cluster_port() const { return cluster_port_; }
+  uint16_t port() const { return ports_.first; }
+  uint16_t cluster_port() const { return ports_.cluster; }
   void set_filter(world::ConnectionFilter filter) { listener_.set_filter(std::move(filter)); }
   ClientCounts counts() const;
   bool all_sent() const;
@@ -56,8 +58,6 @@ class ClientListener::Impl final : public ConnectionEvents {
   size_t tighten_sockets(bool may_close);
 
  private:
-  Result<uint16_t> listen_at(const std::vector<world::ListenAddress>& addresses,
-                             std::optional<uint16_t> other_port, const char* what);
   void on_accepted(world::Descriptor socket, const world::Endpoint& remote);
   void add_client(world::Accepted accepted);
   void refuse(ClientConnection& connection);
@@ -71,12 +71,11 @@ class ClientListener::Impl final : public ConnectionEvents {
   void remove(ClientConnection& connection);
 
   world::NetWorld& world_;
+  const ClientPorts ports_;
   const ClientLimits limits_;
   const StreamFactory factory_;
   world::TcpListener listener_;  // of all addresses
-  world::SocketFile socket_file_;
-  uint16_t port_ = 0, cluster_port_ = 0;
-  std::optional<uint16_t> plaintext_port_;
+  std::unique_ptr<world::SocketFile> socket_file_;
   std::optional<world::TlsAcceptor> handshakes_;
   uint64_t hooks_ = 0;
   std::map<uint64_t, std::unique_ptr<ClientConnection>> clients_;
@@ -94,45 +93,7 @@ class ClientListener::Impl final : public ConnectionEvents {
   ClientCounts counts_;
 };
 
-// With `other_port`, only the hosts of the addresses count. Returns the first port that it has taken.
-Result<uint16_t> ClientListener::Impl::listen_at(const std::vector<world::ListenAddress>& addresses,
-                                                 std::optional<uint16_t> other_port,
-                                                 const char* what) {
-  const auto log = [this](LogLevel level, const std::string& line) { world_.log(level, line); };
-  std::vector<world::HostPort> taken;
-  for (const world::ListenAddress& address : addresses) {
-    world::HostPort place{address.place.host, other_port.value_or(address.place.port)};
-    if (place.port == 0 && !taken.empty()) place.port = taken.front().port;
-    if (std::ranges::count(taken, place) > 0) continue;
-    world::TcpListener one(world_.poller(), world_.timers(), what, log);
-    const Result<void> opened = one.open(place, address.is_v6_only);
-    if (!opened && address.is_optional && opened.error().fault == Fault::timed_out) {
-      log(LogLevel::info,
-          fmt::format("leaves out {}: this machine lacks that address", place.text()));
-      continue;
-    }
-    COTERIE_CHECK(opened);
-    taken.push_back({place.host, one.port()});
-    COTERIE_CHECK(listener_.adopt(one.release()));
-  }
-  return taken.empty() ? uint16_t{0} : taken.front().port;
-}
-
-Result<void> ClientListener::Impl::start(const ClientAddresses& addresses, world::TlsPort* tls) {
-  COTERIE_TRY(first_port, listen_at(addresses.tcp, {}, "clients"));
-  port_ = first_port;
-  if (addresses.cluster_port) {
-    COTERIE_TRY(second_port, listen_at(addresses.tcp, addresses.cluster_port, "cluster clients"));
-    cluster_port_ = second_port;
-  }
-  plaintext_port_ = addresses.plaintext_port;
-  if (plaintext_port_) COTERIE_CHECK(listen_at(addresses.tcp, plaintext_port_, "clients"));
-  if (addresses.socket) {
-    COTERIE_TRY(socket, socket_file_.listen(*addresses.socket));
-    std::vector<world::Descriptor> sockets;
-    sockets.push_back(std::move(socket));
-    COTERIE_CHECK(listener_.adopt(std::move(sockets)));
-  }
+void ClientListener::Impl::start(world::TlsPort* tls) {
   io_.start(world_);
   hooks_ = world_.add_hooks(
       {.before_process = [this] { hand_over_all(); }, .after_process = [this] { settle_all(); }});
@@ -150,12 +111,17 @@ Result<void> ClientListener::Impl::start(const ClientAddresses& addresses, world
                   return limits_.clients_max - std::min(limits_.clients_max, clients_.size());
                 }});
   }
+}
+
+Result<void> ClientListener::Impl::accept_at(ClientSockets sockets) {
+  socket_file_ = std::move(sockets.file);
+  COTERIE_CHECK(listener_.adopt(std::move(sockets.listening)));
   listener_.accept(std::bind_front(&Impl::on_accepted, this));
   return {};
 }
 
 void ClientListener::Impl::stop_accepting() {
-  socket_file_.remove();
+  socket_file_.reset();
   listener_.close();
   if (handshakes_) handshakes_->clear();
 }
@@ -174,7 +140,7 @@ void ClientListener::Impl::on_accepted(world::Descriptor socket, const world::En
   world::set_socket_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
   world::set_socket_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
   world::set_socket_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, keep_alive_s);
-  if (handshakes_ && world::Endpoint::local_of(fd).port() != plaintext_port_)
+  if (handshakes_ && world::Endpoint::local_of(fd).port() != ports_.plaintext)
     return handshakes_->add(std::move(socket), remote);
   add_client({.socket = std::move(socket), .remote = remote});
 }
@@ -192,7 +158,7 @@ void ClientListener::Impl::add_client(world::Accepted accepted) {
   sockets_.add(connection, clients_);
   const world::Endpoint local = world::Endpoint::local_of(fd);
   connection.local = world::address_text(fd, local);
-  connection.at_cluster_port = !local.is_unix() && local.port() == cluster_port_;
+  connection.at_cluster_port = !local.is_unix() && local.port() == ports_.cluster;
   connection.set_stream(factory_(world::address_text(fd, remote), connection));
   COTERIE_ASSERT(connection.has_stream());
   changed(connection);  // the stream may have output already, or be closed
@@ -340,18 +306,16 @@ bool ClientListener::Impl::all_sent() const {
   return changed_.empty();
 }
 
-ClientListener::ClientListener(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+ClientListener::ClientListener(world::NetWorld& world, const ClientPorts& ports,
+                               ClientLimits limits, StreamFactory factory, world::TlsPort* tls)
+    : impl_(std::make_unique<Impl>(world, ports, limits, std::move(factory))) {
+  impl_->start(tls);
+}
 
 ClientListener::~ClientListener() { impl_->shut_down(); }
 
-Result<std::unique_ptr<ClientListener>> ClientListener::open(world::NetWorld& world,
-                                                             const ClientAddresses& addresses,
-                                                             ClientLimits limits,
-                                                             StreamFactory factory,
-                                                             world::TlsPort* tls) {
-  auto impl = std::make_unique<Impl>(world, limits, std::move(factory));
-  COTERIE_CHECK(impl->start(addresses, tls));
-  return std::unique_ptr<ClientListener>(new ClientListener(std::move(impl)));
+Result<void> ClientListener::accept_at(ClientSockets sockets) {
+  return impl_->accept_at(std::move(sockets));
 }
 
 uint16_t ClientListener::port() const { return impl_->port(); }

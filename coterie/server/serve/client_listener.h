@@ -16,7 +16,7 @@
 #include "coterie/base/time.h"
 #include "coterie/server/connection/clients/byte_stream.h"
 #include "coterie/server/net/net_world.h"
-#include "coterie/server/serve/client_addresses.h"
+#include "coterie/server/serve/client_sockets.h"
 
 namespace coterie::world {
 struct TlsPort;
@@ -53,16 +53,17 @@ struct ClientCounts {
 
 class ClientListener {
  public:
-  // `world` outlives the listener. Errors as TcpListener::open. With `tls`, which outlives it too, a
+  // `world` outlives the listener. With `tls`, which outlives it too, a
   // connection gets its stream after the handshake.
   // REQUIRES: with `tls`, read_bytes_max >= tls::Session::ample_buffer_bytes
-  static Result<std::unique_ptr<ClientListener>> open(world::NetWorld& world,
-                                                      const ClientAddresses& addresses,
-                                                      ClientLimits limits, StreamFactory factory,
-                                                      world::TlsPort* tls = nullptr);
+  ClientListener(world::NetWorld& world, const ClientPorts& ports, ClientLimits limits,
+                 StreamFactory factory, world::TlsPort* tls = nullptr);
   // Closes all connections; every stream gets on_disconnect(). Not from within a call of a stream
   // or a turn hook.
   ~ClientListener();
+
+  // Begins to accept clients. Errors as TcpListener::adopt. REQUIRES: they have the constructor's ports
+  Result<void> accept_at(ClientSockets sockets);
 
   uint16_t port() const;          // of the first address; 0: there is none
   uint16_t cluster_port() const;  // 0: there is none
@@ -78,7 +79,6 @@ class ClientListener {
 
  private:
   class Impl;
-  explicit ClientListener(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;
 };
 

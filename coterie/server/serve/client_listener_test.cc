@@ -78,18 +78,18 @@ class ClientListenerTest : public testing::Test {
     limits_.drain = milliseconds(200);
   }
   void listen() {
-    auto opened = ClientListener::open(*world_, {.tcp = {{{"127.0.0.1", 0}}}}, limits_,
-                                       [this](std::string_view remote, StreamHost& host) {
-                                         remotes_.emplace_back(remote);
-                                         records_.push_back(std::make_shared<EchoStream::Record>());
-                                         auto stream =
-                                             std::make_unique<EchoStream>(host, records_.back());
-                                         newest_ = stream.get();
-                                         if (on_new_) on_new_(*stream);
-                                         return stream;
-                                       });
-    ASSERT_TRUE(opened) << opened.error().message;
-    listener_ = std::move(*opened);
+    Result<ClientSockets> sockets = open_client_sockets({.tcp = {{{"127.0.0.1", 0}}}}, nullptr);
+    ASSERT_TRUE(sockets) << sockets.error().message;
+    listener_ = std::make_unique<ClientListener>(
+        *world_, sockets->ports, limits_, [this](std::string_view remote, StreamHost& host) {
+          remotes_.emplace_back(remote);
+          records_.push_back(std::make_shared<EchoStream::Record>());
+          auto stream = std::make_unique<EchoStream>(host, records_.back());
+          newest_ = stream.get();
+          if (on_new_) on_new_(*stream);
+          return stream;
+        });
+    ASSERT_TRUE(listener_->accept_at(*std::move(sockets)));
   }
   bool until(const std::function<bool()>& condition) {
     return world::run_until({world_.get()}, condition);
@@ -491,8 +491,7 @@ TEST_F(ClientListenerTest, AcceptingGoesOnWhenDescriptorsAreFreeAgain) {
 
 TEST_F(ClientListenerTest, APortInUseIsSaid) {
   listen();
-  const auto second = ClientListener::open(*world_, {.tcp = {{{"127.0.0.1", listener_->port()}}}},
-                                           limits_, nullptr);
+  const auto second = open_client_sockets({.tcp = {{{"127.0.0.1", listener_->port()}}}}, nullptr);
   ASSERT_FALSE(second);
   EXPECT_EQ(second.error().fault, Fault::refused);
   EXPECT_THAT(second.error().message, HasSubstr("cannot listen for clients at"));

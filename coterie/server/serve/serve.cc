@@ -26,10 +26,12 @@
 #include "coterie/server/serve/addresses.h"
 #include "coterie/server/serve/claim_watch.h"
 #include "coterie/server/serve/client_listener.h"
+#include "coterie/server/serve/dump_writer.h"
 #include "coterie/server/serve/http_logins.h"
 #include "coterie/server/serve/joiner.h"
 #include "coterie/server/serve/key_browser.h"
 #include "coterie/server/serve/key_reload.h"
+#include "coterie/server/serve/loading_port.h"
 #include "coterie/server/serve/memory_guard.h"
 #include "coterie/server/serve/node_audit.h"
 #include "coterie/server/serve/node_monitor.h"
@@ -195,13 +197,11 @@ class Server {
     hub_->attach(node_->interfaces());
     if (options_.read_keys) key_reload_.emplace(*world_, *node_, options_, audit_.get());
     turns_.emplace(*world_, *hub_, *node_, options_.node, options_.cluster_parameters);
-    COTERIE_TRY(listener,
-                ClientListener::open(*world_, options_.listen,
-                                     {.clients_max = shares_.clients,
-                                      .draining_max = shares_.clients_leaving,
-                                      .io_uring = options_.io_uring},
-                                     std::bind_front(&Hub::accept, hub_.get()), tls_->clients()));
-    listener_ = std::move(listener);
+    if (options_.dump.files != nullptr || !options_.dump.refusal.empty()) {
+      dumps_.emplace(*world_, *hub_, options_.dump);
+      process_->attach(*dumps_);
+    }
+    COTERIE_CHECK(open_listener());
     work_watch_.emplace(*world_, *node_, *hub_);
     monitor_.emplace(*world_, *node_, *hub_, *http_logins_, options_, *work_watch_);
     if (early_http) COTERIE_CHECK(open_http(early_http->finish()));
@@ -281,6 +281,43 @@ class Server {
     return {};
   }
 
+  world::TcpListener::Log log() const {
+    return [this](world::LogLevel level, const std::string& line) { world_->log(level, line); };
+  }
+
+  bool has_loading_port() const {
+    return options_.loading_port != nullptr && options_.loading_port->is_open();
+  }
+
+  Result<void> open_listener() {
+    const auto make = [this](const ClientPorts& ports) {
+      listener_ = std::make_unique<ClientListener>(
+          *world_, ports,
+          ClientLimits{.clients_max = shares_.clients,
+                       .draining_max = shares_.clients_leaving,
+                       .io_uring = options_.io_uring},
+          std::bind_front(&Hub::accept, hub_.get()), tls_->clients());
+    };
+    if (has_loading_port()) {
+      make(options_.loading_port->ports());
+      // A node that cannot become ready, as on a full disk, must still let its operator in.
+      world_->call_at(world_->now().monotonic + options_.request_timeout,
+                      [this] { take_clients_over(); });
+      return {};
+    }
+    COTERIE_TRY(sockets, open_client_sockets(options_.listen, log()));
+    make(sockets.ports);
+    return listener_->accept_at(std::move(sockets));
+  }
+
+  void take_clients_over() {
+    if (!has_loading_port()) return;
+    ClientSockets sockets = options_.loading_port->finish(log());
+    if (ending_) return;
+    if (const Result<void> accepts = listener_->accept_at(std::move(sockets)); !accepts)
+      world_->stop(accepts.error().message);
+  }
+
   // Nothing that these refer to changes before the node's first turn, except the budget of the
   // handshakes, which the client port does not use before then.
   http::StartupServer::Options startup_options() {
@@ -354,7 +391,7 @@ class Server {
          {"bind", hosts},
          {"dir", options_.data},
          {"port", std::to_string(listener_ ? listener_->port() : listen.first().port)},
-         {"requirepass", options_.password.empty() ? "" : "(hidden)"},
+         {"requirepass", hub_->settings().password.empty() ? "" : "(hidden)"},
          {"unixsocket", listen.socket ? listen.socket->path : ""},
          {"unixsocketperm", fmt::format("{:o}", listen.socket ? listen.socket->mode : 0)}});
     tls_->add_parameters(table);
@@ -399,7 +436,12 @@ class Server {
     hub_->counters().clients_evicted +=
         guard_.watch_sockets(*world_, *listener_, node_->memory_pressure(), turns_->turn_time());
     hub_->set_memory_limit(guard_.allocator().limit_bytes());
-    if (options_.on_ready && turns_->has_parameters() && !hub_->logins().users_pending()) {
+    if (!options_.on_ready) return;
+    const bool is_ready = turns_->has_parameters() && !hub_->logins().users_pending();
+    // The settings of a lone stand-in hold from the first request. A member may wait long for the others.
+    if (is_ready || options_.join || hub_->nodes() > 1) take_clients_over();
+    if (is_ready) {
+      if (dumps_) dumps_->start();
       std::exchange(options_.on_ready, {})(*world_);
       if (options_.each_second) call_each_second();
     }
@@ -431,6 +473,10 @@ class Server {
   // TERM: no new clients, those that can move told to, leadership handed over, what is under way answered, the log ended
   // cleanly. A second one: only the last.
   void begin_end() {
+    const auto go_on = [this] {
+      if (!ending_) begin_end();
+    };
+    if (dumps_ && dumps_->save_last(go_on)) return;
     if (std::exchange(ending_, true)) {
       hurried_ = true;
       hub_->failovers().stop_notifying_all();
@@ -438,6 +484,7 @@ class Server {
     }
     world_->log(world::LogLevel::info, "stopping: handing over and draining");
     turns_->stop_announcing();
+    take_clients_over();
     listener_->stop_accepting();
     await_moving_clients(world_->now().monotonic + seconds(moving_seconds));
   }
@@ -488,6 +535,7 @@ class Server {
   std::optional<KeyReload> key_reload_;
   std::optional<Joiner> joiner_;
   std::optional<TurnRunner> turns_;
+  std::optional<DumpWriter> dumps_;
   std::unique_ptr<ClientListener> listener_;
   std::optional<ProtectionWatch> protection_watch_;
   std::optional<ClaimWatch> claim_watch_;

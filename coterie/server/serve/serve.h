@@ -15,6 +15,7 @@
 #include "coterie/server/log/log.h"
 #include "coterie/server/net/sockets/address.h"
 #include "coterie/server/serve/client_addresses.h"
+#include "coterie/server/serve/dump_files.h"
 #include "coterie/server/serve/token_options.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/world/world.h"
@@ -30,6 +31,7 @@ struct TlsPort;
 namespace coterie::server {
 
 class JoinTarget;
+class LoadingPort;
 
 // Of a node that was removed from its cluster. sysexits: EX_NOPERM.
 inline constexpr int exit_removed = 77;
@@ -100,6 +102,9 @@ struct ServeOptions {
   bool accepts_audit_loss = false;  // commands run although they cannot be recorded
   world::LogLevel log_level = world::LogLevel::info;
   LogFormat log_format = LogFormat::text;
+  // Of a stand-in. While it is open, the port has the sockets of `listen`.
+  std::shared_ptr<LoadingPort> loading_port;
+  DumpOptions dump;
   // Both may be empty. The node's thread calls the first when the node can take writes, and has the
   // users and parameters of these options. From then on it calls the second.
   std::function<void(world::World&)> on_ready;

@@ -13,6 +13,9 @@ class ThisProcess final : public HostProcess {
   // To be made before the node loads its data. `stop` does what the signal TERM does.
   ThisProcess(world::NetWorld& world, std::function<void()> stop);
 
+  void attach(Dumps& dumps) { dumps_ = &dumps; }
+
+  Dumps* dumps() const override { return dumps_; }
   Instant monotonic() const override;
   int64_t wall_microseconds() const override;
   Duration long_work() const override { return world_.long_work(); }
@@ -27,6 +30,7 @@ class ThisProcess final : public HostProcess {
  private:
   world::NetWorld& world_;
   std::function<void()> stop_;
+  Dumps* dumps_ = nullptr;
   ProcessFacts constant_;
   world::TimerId timer_ = 0;
 };

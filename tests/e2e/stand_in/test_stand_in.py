@@ -10,8 +10,9 @@ import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, Authority, coterie, files_below, free_ports, wait_until
-from importing import ImportTest, contents, fill, raw
+from harness import PATIENCE_S, Authority, coterie, files_below, free_ports, wait_until
+from importing import contents, fill, raw
+from standing_in import StandInTest
 
 DEBIAN_CONF = "/etc/redis/redis.conf"
 
@@ -20,38 +21,6 @@ def listening_ports(pid):
     own = {os.path.realpath(path).rpartition("/")[2] for path in pathlib.Path(f"/proc/{pid}/fd").iterdir()}
     rows = [line.split() for table in pathlib.Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()]
     return {int(row[1][-4:], 16) for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in own}
-
-
-class StandInTest(ImportTest):
-    def setUp(self):
-        super().setUp()
-        self.link, self.dir, self.temporary, self.log = (self.folder / name for name in ("redis-server", "the data", "tmp", "log"))
-        self.link.symlink_to(BINARY)
-        self.dir.mkdir()
-        self.temporary.mkdir()
-        self.port, self.other_port = free_ports(2)
-        self.environment = {**os.environ, "TMPDIR": str(self.temporary)}
-
-    def launch(self, *words, port=None):
-        self.log.unlink(missing_ok=True)
-        return self.spawn(self.link, *words, "--bind", "127.0.0.1", "-::1", "--port", port or self.port, cwd=self.dir, env=self.environment, log=self.log)
-
-    def start(self, *words, **options):
-        server = self.launch(*words, **options)
-        wait_until(lambda: "Ready to accept connections" in self.log.read_text() or server.poll() is not None, "the start")
-        self.assertIsNone(server.poll(), self.log.read_text())
-        return server
-
-    def assert_refused(self, code, reason, *words, **options):
-        self.assertEqual(self.launch(*words, **options).wait(PATIENCE_S), code, self.log.read_text())
-        self.assertIn(reason, self.log.read_text())
-
-    def kill(self, server):
-        server.kill()
-        server.wait()
-
-    def client(self, port=None, **options):
-        return self.enterContext(redis.Redis("127.0.0.1", port or self.port, socket_timeout=PATIENCE_S, **options))
 
 
 class Configuration(StandInTest):
@@ -65,7 +34,6 @@ class Configuration(StandInTest):
         self.assertEqual(client.config_get("maxmemory", "timeout", "dir"), {"maxmemory": str(1 << 30), "timeout": "700", "dir": str(self.dir / "sub [1]")})
         self.assertEqual(listening_ports(server.pid), {self.port})
         wait_until(lambda: "have no effect: hz\n" in self.log.read_text(), "the report")
-        self.assertRaisesRegex(redis.ResponseError, "never changes", client.config_rewrite)
         (self.dir / "loop.conf").write_text("include loop.conf\n")
         self.assert_refused(78, "include itself", "loop.conf")
         self.assert_refused(66, "absent.conf", "--include", "absent.conf")
@@ -96,7 +64,7 @@ class Configuration(StandInTest):
         systemd.settimeout(PATIENCE_S)
         self.environment["NOTIFY_SOCKET"] = systemd.getsockname()
         server = self.launch("--supervised", "auto", "--daemonize", "yes")
-        self.assertEqual((systemd.recv(100), self.client().info()["process_id"]), (b"READY=1", server.pid))
+        self.assertEqual((systemd.recv(100).split()[-1], self.client().info()["process_id"]), (b"READY=1", server.pid))
 
     def test_a_port_with_tls_beside_one_without(self):
         authority = Authority(self.folder)
@@ -176,7 +144,7 @@ class Data(StandInTest):
         files = self.files_of_redis()
         server = self.start(*words, "--requirepass", "secret")
         self.assertEqual(contents(raw(self.client(password="secret", single_connection_client=True))), contents(old.client))
-        self.client(password="secret").pipeline(transaction=False).flushall().save().execute()
+        self.client(password="secret").flushall()
         self.kill(server)
         self.start(*words)
         self.assertEqual((self.client().dbsize(), self.files_of_redis()), (0, files))
@@ -196,7 +164,7 @@ class Data(StandInTest):
         shutil.copytree(old.directory, self.dir, dirs_exist_ok=True)
         self.kill(self.start())
         shutil.rmtree(self.dir / "dump.rdb.coterie")
-        self.assert_refused(65, "lacks all writes since it was loaded")
+        self.assert_refused(65, "lacks the newest writes")
         (self.dir / "dump.rdb.coterie.loaded").unlink()
         self.start()
         self.assertEqual(self.client().get("balance"), b"100")

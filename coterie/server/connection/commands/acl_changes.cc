@@ -46,7 +46,7 @@ Result<ChangeWords> setuser_words(const NodeContext& context, Words args) {
 
 Result<ChangeWords> load_words(const NodeContext& context) {
   const AclFile& file = context.settings().acl_file;
-  if (file.path.empty()) return fail(Fault::invalid, std::string(no_acl_file_error));
+  if (!file.is_own_file()) return fail(Fault::invalid, std::string(no_acl_file_error));
   const Result<std::string> text = file.read();
   if (!text) return fail(Fault::invalid, "ERR Error loading ACLs: " + text.error().message);
   Result<ChangeWords> words = state::users_in_file(*text, file.path, context.commands());
@@ -103,19 +103,57 @@ void queue_acl_change(Services& services, Transaction& transaction, Words words)
   transaction.queue_state(change_users_command(), args);
 }
 
+Outcome set_requirepass(LocalCall& call, std::string_view password) {
+  const auto keep = [&services = call.services, password = std::string(password)](Reply answer) {
+    Settings settings = services.settings();
+    if (!is_error(answer)) settings.password = password;
+    services.change_settings(std::move(settings));
+    return answer;
+  };
+  Pipeline& pipeline = call.client.pipeline();
+  if (!call.in_transaction && pipeline.waiting()) return Outcome::held;
+  if (call.services.logins().users().default_user()->rules.nopass) {
+    keep(reply_ok());
+    return call.ok();
+  }
+  if (call.in_transaction) return call.refuse("ERR set requirepass outside of MULTI");
+  const std::string rule = password.empty() ? "nopass" : "#" + state::password_hash(password);
+  const std::string_view args[] = {state::user_change::set, state::default_user_name, "resetpass",
+                                   rule};
+  pipeline.ask_log(change_users_command(), 0, args,
+                   std::make_unique<ReplyPlan>(FunctionPlan{keep}));
+  pipeline.hold_what_follows();
+  return Outcome::done;
+}
+
 Outcome run_acl_save(LocalCall& call) {
   const AclFile& file = call.services.settings().acl_file;
-  if (file.path.empty()) return call.refuse(no_acl_file_error);
+  return file.is_own_file() ? save_users(call, file.write) : call.refuse(no_acl_file_error);
+}
+
+Outcome save_users(LocalCall& call, const std::function<Result<void>(std::string_view)>& write) {
+  const Settings& settings = call.services.settings();
   Pipeline& pipeline = call.client.pipeline();
   if ((!call.in_transaction && pipeline.reads_under_way()) || waits_for_users(call))
     return Outcome::held;
-  std::string text;
-  for (const state::SharedAccount& account : call.services.logins().users().all())
-    text += fmt::format("user {} {}\n", account->name, state::acl::describe(account->rules));
+  std::string text, text_for_file;
+  for (const state::SharedAccount& account : call.services.logins().users().all()) {
+    std::string line =
+        fmt::format("user {} {}\n", account->name, state::acl::describe(account->rules));
+    text += line;
+    // Redis may start from a stand-in's file, and there `nopass` would override requirepass.
+    if (settings.stand_in != StandIn::no && account->id == 0 && account->rules.nopass &&
+        !settings.password.empty()) {
+      constexpr std::string_view nopass = "nopass";
+      line.replace(line.find(nopass), nopass.size(), "#" + state::password_hash(settings.password));
+    }
+    text_for_file += line;
+  }
   // The node would not start with a file that it cannot load.
-  Result<ChangeWords> loadable = state::users_in_file(text, file.path, call.services.commands());
+  Result<ChangeWords> loadable =
+      state::users_in_file(text, settings.acl_file.path, call.services.commands());
   if (!loadable) return call.refuse("ERR The ACLs were not saved: " + loadable.error().message);
-  if (const Result<void> written = file.write(text); !written)
+  if (const Result<void> written = write(text_for_file); !written)
     return call.refuse("ERR There was an error trying to save the ACLs: " +
                        written.error().message);
   // The next start must see what is taken out of this file. Without a majority it is saved all the same.

@@ -9,7 +9,9 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/text/written_text.h"
+#include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/acl_commands.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
@@ -115,6 +117,10 @@ void change_cluster(LocalCall& call, const Change& change) {
 }
 
 Outcome run_config_set(LocalCall& call) {
+  // The nodes of a cluster also know each other by this password.
+  if (call.words.size() == 4 && same_word(call.words[2], "requirepass") &&
+      call.services.settings().stand_in != StandIn::no && call.services.nodes() == 1)
+    return set_requirepass(call, call.words[3]);
   const Result<Change> change = check_change(call.services.settings(), call.words.subspan(2));
   if (!change) {
     call.reply.error(change.error().message);
@@ -142,6 +148,17 @@ Outcome run_config_rewrite(LocalCall& call) {
     const std::string text = parameter.value_for_file(settings, cluster);
     values.push_back({parameter.name, parameter.alias, text,
                       text == parameter.value_for_file({}, cluster.defaults())});
+  }
+  if (settings.stand_in != StandIn::no) {
+    const std::string successor = find_parameter("replicaof")->get(settings);
+    values.push_back({"replicaof", "slaveof", successor, successor.empty()});
+    values.push_back({"requirepass", {}, settings.password, settings.password.empty()});
+    if (!settings.acl_file.is_own_file() && call.services.logins().has_users()) {
+      return save_users(call, [&](std::string_view users) {
+        values.push_back({"user", {}, std::string(users)});
+        return settings.rewrite_file(values);
+      });
+    }
   }
   if (const Result<void> written = settings.rewrite_file(values); !written) {
     call.reply.error("ERR Rewriting config file: " + written.error().message);

@@ -18,6 +18,7 @@
 #include "coterie/server/connection/commands/modules.h"
 #include "coterie/server/connection/commands/node_facts.h"
 #include "coterie/server/connection/commands/parameters.h"
+#include "coterie/server/connection/commands/saving.h"
 #include "coterie/server/connection/commands/zones.h"
 #include "coterie/server/connection/pubsub/tracking.h"
 #include "coterie/server/connection/services/recorder.h"
@@ -246,7 +247,7 @@ std::string memory_section(const Facts& facts) {
 // While a node has no data yet it answers LOADING: a client that waits for `loading:0` comes when
 // it is served. A snapshot is both a save and a rewrite of the log.
 std::string persistence_section(const Facts& facts) {
-  const node::SaveStatus& saves = facts.status.saves;
+  const node::SaveStatus saves = save_status(facts.services);
   Fields out("Persistence");
   const bool imports = is_loading_import(facts.services.view().catalog());
   out.add("loading",
@@ -267,9 +268,9 @@ std::string persistence_section(const Facts& facts) {
   out.add("aof_last_bgrewrite_status", saves.failed ? "err" : "ok");
   out.add("aof_rewrites", saves.made);
   out.add("aof_last_write_status", facts.status.disk_full ? "err" : "ok");
-  out.add("damaged_files", saves.damaged_files);
-  out.add("replaced_files", saves.replaced_files);
-  out.add("scrub_rounds", saves.scrub_passes);
+  out.add("damaged_files", facts.status.saves.damaged_files);
+  out.add("replaced_files", facts.status.saves.replaced_files);
+  out.add("scrub_rounds", facts.status.saves.scrub_passes);
   out.add("aof_current_size", facts.status.log_bytes);
   const node::BackupStatus& backups = facts.status.backups;
   if (backups.last) {

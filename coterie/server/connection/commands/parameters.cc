@@ -106,7 +106,6 @@ std::vector<std::string_view> split(std::string_view text) {
   return words;
 }
 
-// Every write is in the log before it is answered, which is sooner than any of these asks for.
 Result<void> set_save(Settings& settings, std::string_view text) {
   const std::vector<std::string_view> words = split(text);
   const auto is_count = [](std::string_view word) { return state::parse_integer(word) >= 0; };
@@ -114,7 +113,7 @@ Result<void> set_save(Settings& settings, std::string_view text) {
     return fail(Fault::invalid, "Invalid save parameters");
   if (!words.empty() && settings.stand_in == StandIn::temporary)
     return fail(Fault::invalid, std::string(temporary_data_error));
-  settings.without_effect["save"] = text;
+  settings.save_points = text;
   return {};
 }
 
@@ -215,6 +214,11 @@ Result<void> set_allowed_clients(Settings& settings, std::string_view text) {
   return {};
 }
 
+std::string replicaof_value(const Settings& settings) {
+  if (!settings.successor) return {};
+  return fmt::format("{} {}", settings.successor->first, settings.successor->second);
+}
+
 std::string debug_access(const Settings& settings) {
   static constexpr const char* names[] = {"no", "local", "yes"};
   return names[static_cast<size_t>(settings.debug_access)];
@@ -296,7 +300,7 @@ std::vector<Parameter> parameters_without_effect() {
       without_effect("no-appendfsync-on-rewrite", "no", syntax::yes_or_no),
       without_effect("tcp-keepalive", "300", syntax::integer(0, INT32_MAX)),
       without_effect("sanitize-dump-payload", "yes", syntax::one_of(sanitize)),
-      {"save", {}, [](const Settings& s) { return remembered(s, "save", ""); }, set_save},
+      {"save", {}, [](const Settings& s) { return s.save_points; }, set_save},
   };
 }
 
@@ -314,7 +318,7 @@ std::vector<Parameter> fixed_parameters() {
       fixed("min-replicas-to-write", "0", "min-slaves-to-write"),
       fixed("port", "0"),
       fixed("replica-read-only", "no", "slave-read-only"),  // every node takes writes
-      fixed("replicaof", "", "slaveof"),
+      {"replicaof", "slaveof", replicaof_value},
       fixed("requirepass", ""),
       fixed("unixsocket", ""),
       fixed("unixsocketperm", "0"),

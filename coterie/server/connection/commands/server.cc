@@ -1,4 +1,4 @@
-// The commands about the node as a server: snapshots on demand, SHUTDOWN, DEBUG, MODULE, LOLWUT,
+// The commands about the node as a server: those of saving.h, DEBUG, MODULE, LOLWUT,
 // and the refusals of Redis' own replication.
 #include <algorithm>
 #include <string>
@@ -11,8 +11,10 @@
 #include "coterie/server/connection/commands/following.h"
 #include "coterie/server/connection/commands/migration.h"
 #include "coterie/server/connection/commands/modules.h"
+#include "coterie/server/connection/commands/saving.h"
 #include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/connection/topology/topology.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
@@ -28,75 +30,6 @@ using enum state::CommandTip;
 using state::CommandDefinition;
 
 constexpr Duration sleep_max = seconds(60);
-constexpr std::string_view no_state_error =
-    "LOADING this node is in no cluster yet: it has nothing to save";
-
-bool has_temporary_data(const LocalCall& call) {
-  return call.services.settings().stand_in == StandIn::temporary;
-}
-
-Outcome refuse_to_save(LocalCall& call) {
-  return call.refuse(fmt::format("ERR {}", temporary_data_error));
-}
-
-// The snapshot holds the connection's earlier writes. Only this client waits for it.
-Outcome run_save(LocalCall& call) {
-  if (has_temporary_data(call)) return refuse_to_save(call);
-  if (call.client.pipeline().waiting()) return Outcome::held;
-  const auto ticket = call.services.durability().save();
-  if (!ticket) return call.refuse(no_state_error);
-  call.client.pipeline().answer_later(*ticket);
-  return Outcome::done;
-}
-
-// `what` begins the reply. While a snapshot is being made, another one follows it.
-Outcome save_in_background(LocalCall& call, std::string_view what, bool may_follow) {
-  if (has_temporary_data(call)) return refuse_to_save(call);
-  if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
-  const bool running = call.services.view().status().saves.running_for.has_value();
-  if (running && !may_follow) return call.refuse("ERR Background save already in progress");
-  const auto ticket = call.services.durability().save();
-  if (!ticket) return call.refuse(no_state_error);
-  call.services.gateway().cancel(*ticket);
-  call.reply.simple(
-      fmt::format("{} {}", what, running || call.in_transaction ? "scheduled" : "started"));
-  return Outcome::done;
-}
-
-Outcome run_bgsave(LocalCall& call) {
-  const bool schedule = call.words.size() == 2 && same_word(call.words[1], "schedule");
-  if (call.words.size() > 1 && !schedule) return call.refuse(syntax_error);
-  return save_in_background(call, "Background saving", schedule);
-}
-
-Outcome run_bgrewriteaof(LocalCall& call) {
-  return save_in_background(call, "Background append only file rewriting", true);
-}
-
-Outcome run_lastsave(LocalCall& call) {
-  call.reply.integer(call.services.view().status().saves.last.ms / 1'000);
-  return Outcome::done;
-}
-
-// The log is always ended cleanly, so NOSAVE loses nothing and FORCE has nothing to override.
-Outcome run_shutdown(LocalCall& call) {
-  const Words options = call.words.subspan(1);
-  const auto given = [&](std::string_view option) {
-    return std::ranges::count_if(options, [&](auto word) { return same_word(word, option); });
-  };
-  if (options.size() == 1 && given("abort") > 0) return call.refuse("ERR No shutdown in progress.");
-  if (given("save") + given("nosave") + given("now") + given("force") != std::ssize(options) ||
-      (given("save") > 0 && given("nosave") > 0))
-    return call.refuse(syntax_error);
-  if (call.client.pipeline().waiting()) return Outcome::held;
-  if (given("save") > 0 && has_temporary_data(call)) return refuse_to_save(call);
-  if (given("save") > 0) call.services.durability().save();
-  call.services.warn(fmt::format("client {} has sent SHUTDOWN", call.client.info().remote));
-  if (!call.services.process().shut_down(given("now") > 0))
-    return call.refuse("ERR this node has no process of its own to stop");
-  call.client.close_after_replies();
-  return Outcome::done;
-}
 
 Outcome debug_sleep(LocalCall& call) {
   const state::Timeout time = state::parse_timeout(call.words[2]);
@@ -218,10 +151,28 @@ Outcome refuse_module(LocalCall& call) {
   return call.refuse("ERR Coterie loads no modules: use scripts or functions");
 }
 
-// Every node takes writes already.
+// Sentinel sends this to a primary that it has replaced, and ignores the reply. A stand-in that went on
+// would be a second primary. In a cluster, every node takes writes.
 Outcome run_replicaof(LocalCall& call) {
-  const bool no_one = same_word(call.words[1], "no") && same_word(call.words[2], "one");
-  return no_one ? call.ok() : refuse_replication(call);
+  Settings settings = call.services.settings();
+  if (same_word(call.words[1], "no") && same_word(call.words[2], "one")) {
+    settings.successor.reset();
+    call.services.change_settings(std::move(settings));
+    return call.ok();
+  }
+  if (settings.stand_in == StandIn::no || call.services.nodes() > 1)
+    return refuse_replication(call);
+  const int64_t port = state::parse_integer(call.words[2]).value_or(-1);
+  if (port < 0 || port > UINT16_MAX) return call.refuse("ERR Invalid master port");
+  const auto is_of_host = [](char c) { return c > ' ' && c <= '~'; };
+  if (call.words[1].empty() || call.words[1].size() > 255 ||
+      !std::ranges::all_of(call.words[1], is_of_host))
+    return call.refuse("ERR Invalid master host");
+  settings.successor.emplace(call.words[1], static_cast<uint16_t>(port));
+  const std::string reason = successor_text(*settings.successor);
+  call.services.change_settings(std::move(settings));
+  call.services.warn(reason);
+  return call.refuse("ERR " + reason);
 }
 
 Outcome refuse_migrate(LocalCall& call) {
@@ -293,14 +244,15 @@ constexpr CommandDefinition server_definitions[] = {
      .arity = 1,
      .flags = admin_flags | not_in_multi,
      .family = state::Family::server,
-     .summary = "Makes a snapshot on this node, and answers when it is durable.",
+     .summary = "Makes a snapshot on this node, and answers when it is durable. A stand-in writes "
+                "its dump instead.",
      .local = &runs<run_save>},
     {.number = 1114,
      .name = "bgsave",
      .arity = -1,
      .flags = admin_flags,
      .family = state::Family::server,
-     .summary = "Begins a snapshot on this node.",
+     .summary = "Begins a snapshot on this node, or the dump of a stand-in.",
      .arguments = "[SCHEDULE]",
      .local = &runs<run_bgsave>},
     {.number = 1115,
@@ -317,7 +269,7 @@ constexpr CommandDefinition server_definitions[] = {
      .family = state::Family::server,
      .categories = acl_admin | acl_dangerous,
      .tips = tip_nondeterministic_output,
-     .summary = "The Unix time of this node's last snapshot, or of its start.",
+     .summary = "The Unix time of this node's last snapshot or dump, or of its start.",
      .local = &runs<run_lastsave, local_observes>},
     {.number = 1117,
      .name = "shutdown",

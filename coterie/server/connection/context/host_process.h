@@ -11,6 +11,8 @@
 
 namespace coterie::server {
 
+class Dumps;  // dumps.h
+
 struct ProcessorTime {
   Duration system, user;
 };
@@ -43,6 +45,9 @@ class HostProcess {
   virtual std::optional<uint64_t> random_bits() { return {}; }
   virtual std::string allocator_report() const { return {}; }  // empty: it makes none
   virtual void return_unused_memory() {}
+
+  // nullptr: the node is no stand-in, or keeps no data.
+  virtual Dumps* dumps() const { return nullptr; }
 
   // Holds up the whole node.
   virtual void sleep(Duration /*duration*/) {}

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -125,6 +126,7 @@ struct AclFile {
   bool may_be_edited = false;   // since the node has joined: see ConfiguredStart::is_in_doubt()
   std::function<Result<std::string>()> read;
   std::function<Result<void>(std::string_view text)> write;
+  bool is_own_file() const { return static_cast<bool>(read); }  // else they are in a redis.conf
 };
 
 inline constexpr int64_t acl_log_length_max = 10'000;
@@ -145,6 +147,9 @@ struct Settings {
   bool failed_login_rate_given = false;        // false: that rate holds only once there are users
   Personality personality = Personality::any;
   StandIn stand_in = StandIn::no;
+  std::string save_points;  // Redis' `save`. Only a stand-in obeys them
+  // The server that REPLICAOF has told a lone stand-in to follow. It then serves no data.
+  std::optional<std::pair<std::string, uint16_t>> successor;
   bool has_cluster_port = false;
   bool witness = false;  // this node is one, and refuses the commands that need data
   std::string sentinel_name = "mymaster";

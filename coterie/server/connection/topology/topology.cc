@@ -142,10 +142,25 @@ bool appears_as_replica(const NodeContext& context, const Client& asker) {
   return status.leader != status.node;
 }
 
+std::string successor_text(const std::pair<std::string, uint16_t>& successor) {
+  return fmt::format(
+      "this stand-in was told to follow {} {}, which Coterie cannot do. To be no second primary, "
+      "it "
+      "serves no data until it gets REPLICAOF NO ONE",
+      successor.first, successor.second);
+}
+
 std::string replication_info(const NodeContext& context, const Client& asker) {
   const node::NodeStatus status = context.view().status();
   std::string text = "role:master\r\n";
-  if (appears_as_replica(context, asker)) {
+  if (const auto& successor = context.settings().successor) {
+    // With this priority, Sentinel never promotes it.
+    text = fmt::format(
+        "role:slave\r\nmaster_host:{}\r\nmaster_port:{}\r\nmaster_link_status:down\r\n"
+        "master_sync_in_progress:0\r\nslave_repl_offset:0\r\nslave_priority:0\r\n"
+        "slave_read_only:1\r\n",
+        successor->first, successor->second);
+  } else if (appears_as_replica(context, asker)) {
     const Endpoint primary = Topology(context, &asker).primary;
     text = fmt::format(
         "role:slave\r\nmaster_host:{}\r\nmaster_port:{}\r\nmaster_link_status:{}\r\n"
@@ -167,8 +182,13 @@ std::string replication_info(const NodeContext& context, const Client& asker) {
 
 void reply_role(const NodeContext& context, const Client& asker, ReplyBuilder& reply) {
   const auto offset = static_cast<int64_t>(context.view().status().applied.value);
-  if (appears_as_replica(context, asker)) {
-    const Endpoint primary = Topology(context, &asker).primary;
+  if (const auto& successor = context.settings().successor;
+      successor || appears_as_replica(context, asker)) {
+    Endpoint primary = Topology(context, &asker).primary;
+    if (successor) {
+      std::tie(primary.host, primary.port) = *successor;
+      primary.online = false;
+    }
     reply.array(5);
     reply.bulk("slave");
     reply.bulk(primary.host);

@@ -78,4 +78,7 @@ std::string cluster_port_error(const NodeContext& context, const Primaries& prim
                                const Client& client, const state::CommandDefinition& command,
                                std::span<const std::string_view> words);
 
+// Why a node with Settings::successor serves no data.
+std::string successor_text(const std::pair<std::string, uint16_t>& successor);
+
 }  // namespace coterie::server
