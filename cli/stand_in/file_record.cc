@@ -105,7 +105,8 @@ Result<bool> is_load_due(const RedisData& data, const std::filesystem::path& fol
     return !source.empty();
   }
   const std::optional<FileRecord> record = FileRecord::read(folder);
-  if (!record || (source.empty() && !record->is_complete)) return false;
+  if (!record) return false;
+  if (source.empty() && (!record->is_complete || record->written.empty())) return false;
   const std::string own = readable(folder.string()), path = readable(record_path_of(folder));
   if (source.empty()) {
     return fail(

@@ -167,6 +167,7 @@ class StandInNode {
     COTERIE_TRY(loads,
                 is_alone() ? is_load_due(data_, options_.data, shares_dir()) : Result<bool>(false));
     if (!loads) return open_port(has_folder ? later : Instant::never());
+    has_loaded_ = true;
     const std::string source = data_.source();
     fmt::print(stderr, "{}: loading {}{}\n", stand_in_name, readable(source),
                has_folder ? ", which has changed. The node's data move to " +
@@ -192,7 +193,7 @@ class StandInNode {
           "`coterie export --plaintext`";
     }
     const std::optional<FileRecord> before = FileRecord::read(options_.data);
-    dump.lacks_writes = before ? !before->is_complete : is_there(options_.data);
+    dump.lacks_writes = !has_loaded_ && is_there(options_.data) && !(before && before->is_complete);
     dump.files = saved_files_ =
         std::make_shared<SavedFiles>(data_, options_.data, record_start(data_, options_.data));
   }
@@ -278,6 +279,7 @@ class StandInNode {
   const Translation& translation_;
   Daemon daemon_;
   const RedisData data_;
+  bool has_loaded_ = false;
   std::shared_ptr<SavedFiles> saved_files_;
   server::ServeOptions options_;  // the thread of its loading port calls the daemon
 };

@@ -6,10 +6,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/encryption/cryptography.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/plan/plan_features.h"
+#include "coterie/tools/trial/side/scenes/scenes.h"
 #include "tests/mutants/hunt.h"
 
 namespace coterie::trial {
@@ -135,6 +137,14 @@ TEST(EverythingMutants, OfTheShortcutsForDistantNodes) {
     options.focus = focus;
     EXPECT_TRUE(hunt(mutant, seeds, options)) << mutant;
   }
+}
+
+TEST(EverythingMutants, OfAStandInThatSentinelHasReplaced) {
+  ASSERT_TRUE(choose_mutant("mixed-replaced-stand-in-runs-exec"));
+  std::optional<std::string> wrong;
+  for (uint64_t seed = 0; seed < 200 && !wrong; ++seed) wrong = play_scene(seed, {});
+  choose_mutant("");
+  EXPECT_THAT(wrong.value_or(""), HasSubstr("a stand-in that Sentinel has replaced"));
 }
 
 TEST(EverythingMutants, OfAWaiterWhoseOfferIsGone) {

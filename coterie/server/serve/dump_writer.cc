@@ -36,7 +36,11 @@ DumpWriter::DumpWriter(world::NetWorld& world, Services& services, DumpOptions o
 
 DumpWriter::~DumpWriter() {
   if (thread_.joinable()) thread_.join();
-  if (!awaiting_this_.empty()) options_.files->close();
+  if (!awaiting_this_.empty()) {
+    options_.files->close();
+  } else if (has_started_ && revision() == saved_revision_ && services_.nodes() == 1 && check()) {
+    options_.files->note_complete();
+  }
 }
 
 void DumpWriter::start() {
@@ -77,6 +81,7 @@ void DumpWriter::watch_save_points() {
 
 Result<void> DumpWriter::check() const {
   if (!options_.refusal.empty()) return fail(Fault::refused, options_.refusal);
+  if (services_.settings().witness) return fail(Fault::refused, "a witness has no data");
   const node::StateSnapshot state = services_.view().snapshot();
   if (state == nullptr || state->keys_dropped() || is_loading_import(services_.view().catalog()))
     return fail(Fault::refused, "the node is loading its data, so a dump would be incomplete");
@@ -192,8 +197,7 @@ void DumpWriter::await_last_writes(Instant give_up, const std::function<void()>&
   save([=, this](const Result<void>& saved) {
     // CLIENT UNPAUSE lets writes in again.
     const bool stayed_quiet = is_quiet && services_.scheduler().pause().active();
-    if (saved && services_.nodes() == 1 && (stayed_quiet || revision() == saved_revision_))
-      options_.files->note_complete();
+    if (saved && services_.nodes() == 1 && stayed_quiet) options_.files->note_complete();
     then();
   });
 }

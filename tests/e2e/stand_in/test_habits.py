@@ -74,6 +74,14 @@ class Habits:
         self.start()
         self.assertEqual(self.client().mget("balance", "mistake"), [b"100", None])
 
+    def test_a_dump_is_put_back_without_save_points(self):
+        server = self.start()
+        run(self.client(), "SET balance 100", "SAVE", ("CONFIG", "SET", "save", ""))
+        self.stop(server)
+        shutil.copy(self.saved(self.redis()), self.dir)
+        self.start()
+        self.assertEqual(self.client().dbsize(), 0)
+
     def test_redis_and_this_server_take_turns_on_the_same_files(self):
         own = self.link
         for name, flags in (("dump", []), ("commands", ["--appendonly", "yes", "--save", ""])):

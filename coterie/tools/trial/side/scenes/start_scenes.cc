@@ -215,6 +215,33 @@ A BGSAVE => (error) ERR this node's data end with it*
 A CONFIG GET appendonly => ["appendonly", "no"]
 A CONFIG SET save "60 1" => (error) *data end with it*
 
+# a stand-in that Sentinel has replaced
+: flags all temporary yes
+: found 1
+A SET k 1 => OK
+B& MULTI ; INCR k
+B! 2 => OK QUEUED
+C& MULTI ; SLAVEOF 10.0.0.2 6379 ; EXEC
+C! 3 => OK QUEUED [(error) ERR this stand-in was told to follow 10.0.0.2 6379*]
+A INCR k => (error) READONLY *
+A EVAL "return 1" 0 => (error) READONLY *
+A GET k => (error) MASTERDOWN *
+B EXEC => (error) EXECABORT *
+C PUBLISH hello 1 => 0
+C ROLE => ["slave", "10.0.0.2", 6379, "connect", *]
+C INFO replication => *role:slave*slave_priority:0*
+C REPLICAOF "a b" 1 => (error) ERR Invalid master host
+C REPLICAOF a 65536 => (error) ERR Invalid master port
+C REPLICAOF NO ONE => OK
+A INCR k => 2
+A CONFIG SET requirepass secret => OK
+D GET k => (error) NOAUTH *
+D AUTH secret => OK
+A ACL SETUSER default >own => OK
+A CONFIG SET requirepass later => OK
+D AUTH own => (error) WRONGPASS *
+D AUTH later => OK
+
 # an old feature level
 : flags all feature-level 18
 : found 3
