@@ -233,7 +233,8 @@ TwinRequest TwinRequests::any() {
   // Outside of a transaction, these may wait for other clients or meet them half way.
   const bool is_atomic =
       class_of_words(commands[0]) != state::CommandClass::blocking && commands[0][0] != "DBSIZE";
-  if (what < 30 && is_atomic) {
+  // Under ONCE it would give its number up, which one server cannot mimic while a group is down.
+  if (what < 30 && is_atomic && commands[0][0] != "ONERROR") {
     Words words{"ONCE", fmt::format("client{}", ++last_number_ / 3), std::to_string(last_number_)};
     words.append_range(what < 23 ? script() : commands[0]);
     TwinRequest request = single(words);

@@ -40,23 +40,37 @@ class TwinSearch {
  public:
   TwinSearch(const TwinRound& round, SessionId session) : round_(round), session_(session) {}
 
+  // The positions of the requests that are blocked in the twin, by their numbers there. A waiter takes from
+  // the key that has woken it, which a request that comes later would not do.
+  using Waiting = std::map<uint64_t, size_t>;
+
   // `left` has a bit for each request that has no place yet.
   std::optional<BareLog> from(const BareLog& twin, uint64_t left,
-                              const std::vector<state::Published>& published) {
+                              const std::vector<state::Published>& published,
+                              const Waiting& waiting) {
     if (!waits_for_any(left, nullptr) && ends_alike(twin, published)) return twin;
     for (size_t i = 0; i < round_.asked.size(); ++i) {
       const TwinRound::Asked& one = round_.asked[i];
-      if ((left >> i & 1) == 0 || waits_for_any(left, &one)) continue;
-      BareLog next = twin;
-      state::ApplyEffects effects = next.run(session_, one.request.of_twin);
-      const std::string_view reply = effects.replies.empty() ? "" : effects.replies[0].reply.view();
-      if (one.fate == TwinFate::answered && !is_reply_of_twin(one, reply)) {
-        note(left, [&] { return fmt::format("answers {} to request {}", shown_reply(reply), i); });
+      if ((left >> i & 1) == 0 || waits_for_any(left, &one) ||
+          std::ranges::contains(waiting | std::views::values, i))
         continue;
+      BareLog next = twin;
+      const uint64_t number = next.next_number(session_);
+      state::ApplyEffects effects = next.run(session_, one.request.of_twin);
+      Waiting unserved = waiting;
+      unserved[number] = i;
+      std::optional<uint64_t> rest = take_replies(effects, left, unserved);
+      if (!rest) continue;
+      const bool gives_up = unserved.contains(number) &&
+                            (one.fate != TwinFate::answered || is_reply_of_twin(one, ""));
+      if (unserved.contains(number) && !gives_up)
+        note(left, [&] { return fmt::format("answers nothing to request {}", i); });
+      if (gives_up) {
+        unserved.erase(number);
+        *rest &= ~(uint64_t{1} << i);
       }
       effects.published.append_range(published);
-      if (auto found =
-              from(reply.empty() ? twin : next, left & ~(uint64_t{1} << i), effects.published))
+      if (auto found = from(gives_up ? twin : next, *rest, effects.published, unserved))
         return found;
     }
     return {};
@@ -65,6 +79,23 @@ class TwinSearch {
   const std::string& obstacle() const { return obstacle_; }
 
  private:
+  // Returns `left` without the requests that were answered. None: a reply is not the one that was seen.
+  std::optional<uint64_t> take_replies(const state::ApplyEffects& effects, uint64_t left,
+                                       Waiting& unserved) {
+    for (const state::SessionReply& answer : effects.replies) {
+      const auto found = unserved.extract(answer.number);
+      if (found.empty()) continue;
+      const size_t i = found.mapped();
+      const std::string_view reply = answer.reply.view();
+      if (round_.asked[i].fate == TwinFate::answered && !is_reply_of_twin(round_.asked[i], reply)) {
+        note(left, [&] { return fmt::format("answers {} to request {}", shown_reply(reply), i); });
+        return {};
+      }
+      left &= ~(uint64_t{1} << i);
+    }
+    return left;
+  }
+
   // Whether an answered request must come before `next`, or before the end if that is null.
   bool waits_for_any(uint64_t left, const TwinRound::Asked* next) const {
     for (size_t i = 0; i < round_.asked.size(); ++i) {
@@ -137,7 +168,7 @@ std::optional<std::string> TwinRound::explain(BareLog& twin, SessionId session) 
   for (size_t i = 0; i < asked.size(); ++i)
     left |= uint64_t{asked[i].fate != TwinFate::refused && !asked[i].request.reads_feed} << i;
   TwinSearch search(*this, session);
-  if (std::optional<BareLog> found = search.from(twin, left, {})) {
+  if (std::optional<BareLog> found = search.from(twin, left, {}, {})) {
     twin = *std::move(found);
     return {};
   }
