@@ -40,11 +40,23 @@ Result<std::string> read_bytes(const std::string& path, size_t bytes_max) {
   return bytes;
 }
 
-Result<std::string> read_text_file(const std::string& path, size_t bytes_max) {
+namespace {
+
+Result<std::string> read_decoded(const std::string& path, size_t bytes_max, TextOptions options) {
   COTERIE_TRY(bytes, read_bytes(path, bytes_max));
-  auto text = decode_text(bytes);
+  auto text = decode_text(bytes, std::move(options));
   if (!text) return fail(Fault::invalid, fmt::format("{}: {}", path, text.error().message));
   return text;
+}
+
+}  // namespace
+
+Result<std::string> read_text_file(const std::string& path, size_t bytes_max) {
+  return read_decoded(path, bytes_max, {});
+}
+
+Result<std::string> read_lines_of_bytes(const std::string& path, size_t bytes_max) {
+  return read_decoded(path, bytes_max, {.passes_utf8 = true});
 }
 
 Result<void> replace_file(const std::string& path, std::string_view text) {

@@ -12,6 +12,10 @@ namespace coterie::cli {
 // it cannot be read. Fault::invalid: it has more than `bytes_max`, or is no such text. Both name the file.
 Result<std::string> read_text_file(const std::string& path, size_t bytes_max);
 
+// The same for a file that Redis takes as bytes: without a byte order mark, it may be in any encoding, and
+// only its line ends are changed.
+Result<std::string> read_lines_of_bytes(const std::string& path, size_t bytes_max);
+
 // The bytes as they are; faults as above.
 Result<std::string> read_bytes(const std::string& path, size_t bytes_max);
 

@@ -214,7 +214,8 @@ Result<void> check_parameters(const ServeSettings& settings, server::ServeOption
       return fail(Fault::invalid,
                   fmt::format("--{} is another name for {}: give only one", name, parameter.name));
     }
-    const bool is_name = parameter.of_cluster != nullptr && parameter.of_cluster->zone != nullptr;
+    const bool is_name =
+        parameter.of_cluster != nullptr && parameter.of_cluster->text_field != nullptr;
     const std::string_view value = text == "true" && !is_name    ? "yes"
                                    : text == "false" && !is_name ? "no"
                                                                  : without_blanks(text);

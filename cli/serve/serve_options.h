@@ -96,6 +96,7 @@ struct ServeSettings {
   std::string aclfile;
   std::string users_from = "auto";
   std::string reset_default_user;
+  std::string renamed_commands;
   std::string jwt_keys_file;
   std::string jwt_issuer;
   std::string jwt_audience;

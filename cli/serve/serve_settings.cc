@@ -146,6 +146,9 @@ constexpr ServeSetting serve_setting_rows[] = {
      "whose users count if the cluster does not know this node's --aclfile yet"},
     {"reset-default-user", &ServeSettings::reset_default_user, "LABEL",
      "when everybody is locked out: let the default user do everything again, once for each label"},
+    {"renamed-commands", &ServeSettings::renamed_commands, "LIST",
+     "remove or rename commands in the whole cluster, as in 'flushall= config=secret'; none undoes "
+     "it"},
     {"jwt-keys-file", &ServeSettings::jwt_keys_file, "FILE",
      "the public keys (JWKS) whose signed tokens log users in"},
     {"jwt-issuer", &ServeSettings::jwt_issuer, "TEXT", "the issuer (iss) that tokens must name"},

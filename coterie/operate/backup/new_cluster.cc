@@ -57,6 +57,7 @@ Result<state::State> for_new_cluster(const state::State& restored, WallTime now)
     data.sessions.close(id);
   }
   data.settings.started_with.clear();
+  data.settings.renamed_commands.clear();  // no client could undo them
   data.settings.memory_ceiling = 0;
   data.settings.ceiling_is_nominal = false;
   data.settings.drains = {};

@@ -20,6 +20,7 @@
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/renamed_commands.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/nesting.h"
@@ -64,6 +65,28 @@ Admission refused_as_unknown(Client& client, Words words) {
     return {Disposition::refused};
   }
   return refused(client, unknown_command_error(words));
+}
+
+// Also for the commands within ONCE, FENCE and EVENTUAL. Returns the part of `words` that begins with a
+// name which no longer exists, or nothing.
+Words undo_renaming(const Services& services, Words& words,
+                    std::vector<std::string_view>& renamed) {
+  const std::string& own = services.settings().renamed_commands;
+  const std::string& list = own.empty() ? services.cluster_settings().renamed_commands : own;
+  for (size_t at = 0; !list.empty() && at < words.size();) {
+    const std::optional<std::string_view> name = state::command_called_by(list, words[at]);
+    if (!name) return words.subspan(at);
+    const CommandDefinition* command = services.commands().find(*name);
+    if (command == nullptr) break;
+    if (name->data() != words[at].data()) {
+      if (renamed.empty()) renamed.assign(words.begin(), words.end());
+      renamed[at] = command->name;
+      words = renamed;
+    }
+    if (!state::holds_a_command(*command)) break;
+    at += command->nested_at;
+  }
+  return {};
 }
 
 // What CLIENT LIST, MONITOR and INFO tell about a client's requests. `named`: by the first word.
@@ -303,13 +326,15 @@ const state::LongScript* shown_function(Services& services, Client& client,
   return services.scheduler().long_scripts().running_function();
 }
 
-Admission admit(Services& services, Client& client, Words words) {
-  const CommandDefinition* named = services.commands().find(words[0]);
+Admission admit(Services& services, Client& client, Words& words,
+                std::vector<std::string_view>& renamed) {
+  const Words gone = undo_renaming(services, words, renamed);
+  const CommandDefinition* named = gone.empty() ? services.commands().find(words[0]) : nullptr;
   if (client.outbox().withholds() && (named == nullptr || !named->has(flag_changes_subscriptions)))
     return held_for(client, Wait::subscriptions);
   if (client.info().share != nullptr && !services.tenants().may_request(client))
     return {Disposition::held};
-  if (named == nullptr) return refused_as_unknown(client, words);
+  if (named == nullptr) return refused_as_unknown(client, gone.empty() ? words : gone);
   if (!state::arity_fits(*named, words.size()))
     return rejected(services, client, *named, wrong_arity_error(named->name));
   if (words.size() - 1 > state::batch_arguments_max)

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "coterie/server/connection/clients/client.h"
 
@@ -34,8 +35,10 @@ struct Admission {
   const state::CommandDefinition* command = nullptr;
 };
 
+// If the request calls a command by a new name, `words` then has the command's own, and lies in `renamed`.
 // REQUIRES: `words` is not empty
-Admission admit(Services& services, Client& client, Words words);
+Admission admit(Services& services, Client& client, Words& words,
+                std::vector<std::string_view>& renamed);
 
 // Makes a large request that is still incomplete wait for its turn at the rate limits (tenants.h), so
 // that it does not wait later with all its bytes in memory.

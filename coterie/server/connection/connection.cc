@@ -269,7 +269,8 @@ void Connection::process() {
 }
 
 Outcome Connection::execute(Words words) {
-  const auto [disposition, command] = admit(services_, *this, words);
+  std::vector<std::string_view> renamed;
+  const auto [disposition, command] = admit(services_, *this, words, renamed);
   switch (disposition) {
     case Disposition::execute: {
       if (command->has(state::flag_runs_transaction)) note_transaction_output();

@@ -52,7 +52,7 @@ std::optional<state::SettingValues> TurnRunner::unannounced_parameters() const {
   // One that the cluster does not know yet would have all the others refused with it.
   state::SettingValues known = parameters_;
   std::erase_if(known, [&](const auto& one) {
-    const state::ClusterSetting* setting = state::find_cluster_setting(one.first);
+    const state::ClusterSetting* setting = state::find_stored_setting(one.first);
     return setting != nullptr && setting->feature_level > state->feature_level();
   });
   const bool is_recorded =

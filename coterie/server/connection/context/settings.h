@@ -137,6 +137,8 @@ struct Settings {
   int64_t acl_log_length = 128;
   std::string reset_default_user;  // the label of --reset-default-user; empty: none
   bool guards_start = false;       // see Logins::guards_start
+  // As the node was started with them. They hold before the cluster has taken them over, and go before its own.
+  std::string renamed_commands;
   AllowList allowed_clients;
   // Of each client address (tenants.h). 0: no limit.
   int64_t clients_per_address_max = 0;

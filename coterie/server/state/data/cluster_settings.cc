@@ -6,6 +6,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/features.h"
+#include "coterie/server/state/data/renamed_commands.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -36,13 +37,25 @@ constexpr ClusterSetting of_pauses(std::string_view name, int64_t ClusterSetting
   return {name, field, syntax::integer(), {}, first_level_of(Feature::cluster_pauses)};
 }
 
-constexpr size_t hidden_settings =
-    3;  // the first ones: they are stored as the others, but no client names them
+Result<void> check_renamings(std::string_view list) {
+  COTERIE_CHECK(parse_renamings(list));
+  return {};
+}
+
+// The first ones: they are stored as the others, but no client names or sees them.
+constexpr size_t hidden_settings = 4;
 
 constexpr ClusterSetting setting_table[] = {
     of_pauses("pause-mode", &ClusterSettings::pause_mode),
     of_pauses("pause-until", &ClusterSettings::pause_until_ms),
     of_pauses("pause-changes", &ClusterSettings::pause_changes),
+    {renamed_commands_setting,
+     nullptr,
+     {},
+     {},
+     19,
+     &ClusterSettings::renamed_commands,
+     check_renamings},
     {"notify-keyspace-events", &ClusterSettings::notify_keyspace_events, syntax::event_classes},
     {"maxmemory", &ClusterSettings::maxmemory, syntax::bytes()},
     {"maxmemory-policy", &ClusterSettings::maxmemory_policy, syntax::one_of(policy_names)},
@@ -97,7 +110,13 @@ constexpr ClusterSetting setting_table[] = {
      syntax::yes_or_no,
      {},
      first_level_of(Feature::exact_search)},
-    {"prefer-zone", nullptr, {}, {}, first_level_of(Old::zones), &ClusterSettings::prefer_zone},
+    {"prefer-zone",
+     nullptr,
+     {},
+     {},
+     first_level_of(Old::zones),
+     &ClusterSettings::prefer_zone,
+     check_zone_name},
 };
 
 const ClusterSetting* find_setting_in(std::span<const ClusterSetting> table,
@@ -138,8 +157,8 @@ Result<SettingValues> parse_values(std::span<const std::string_view> words,
 void assign(ClusterSettings& settings, const SettingValues& values) {
   for (const auto& [name, text] : values) {
     const ClusterSetting& setting = *find_setting_in(setting_table, name);
-    if (setting.zone != nullptr) {
-      settings.*setting.zone = text;
+    if (setting.text_field != nullptr) {
+      settings.*setting.text_field = text;
     } else {
       settings.*setting.field = *setting.syntax.parse(text);
     }
@@ -170,8 +189,8 @@ bool decode_drains(snapshot::FrameReader& in, Drains& drains) {
 }  // namespace
 
 Result<std::string> ClusterSetting::canonical(std::string_view text) const {
-  if (zone != nullptr) {
-    if (!text.empty()) COTERIE_CHECK(check_zone_name(text));
+  if (text_field != nullptr) {
+    if (!text.empty()) COTERIE_CHECK(check_text(text));
     return std::string(text);
   }
   COTERIE_TRY(value, syntax.parse(text));
@@ -179,7 +198,7 @@ Result<std::string> ClusterSetting::canonical(std::string_view text) const {
 }
 
 std::string ClusterSetting::print(const ClusterSettings& settings) const {
-  return zone != nullptr ? settings.*zone : syntax.print(settings.*field);
+  return text_field != nullptr ? settings.*text_field : syntax.print(settings.*field);
 }
 
 std::string_view policy_name(EvictionPolicy policy) {
@@ -230,6 +249,10 @@ const ClusterSetting* find_cluster_setting(std::string_view name) {
   return find_setting_in(cluster_setting_table(), name);
 }
 
+const ClusterSetting* find_stored_setting(std::string_view name) {
+  return find_setting_in(stored_setting_table(), name);
+}
+
 Result<void> ClusterSettings::set(std::span<const std::string_view> words, uint16_t feature_level) {
   COTERIE_TRY(values, parse_values(words, feature_level));
   assign(*this, values);
@@ -261,8 +284,8 @@ std::string ClusterSettings::encode() const {
   if (*this == defaults()) return {};
   std::map<NodeId, SettingValues> all = started_with;  // and as node 0 those in force
   for (const ClusterSetting& setting : setting_table) {
-    const bool changed = setting.zone != nullptr
-                             ? !(this->*setting.zone).empty()
+    const bool changed = setting.text_field != nullptr
+                             ? !(this->*setting.text_field).empty()
                              : this->*setting.field != defaults().*setting.field;
     if (changed) all[NodeId(0)].emplace(setting.name, setting.print(*this));
   }

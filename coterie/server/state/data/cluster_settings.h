@@ -78,6 +78,7 @@ struct ClusterSettings {
   int64_t search_timeout = 0;           // milliseconds; 0: none
   int64_t search_omit_unindexable = 0;  // 1: queries go on without keys that an index cannot hold
   std::string prefer_zone = {};         // for the leader; empty: none
+  std::string renamed_commands = {};    // see renamed_commands.h
 
   // The leader has found the data above maxmemory, and nothing to evict.
   bool out_of_memory = false;
@@ -125,8 +126,9 @@ struct ClusterSetting {
   SettingSyntax syntax;
   std::string_view alias = {};  // an older name
   uint16_t feature_level = 4;   // below it, entries do not know the setting
-  std::string ClusterSettings::*zone =
-      nullptr;  // replaces `field` and `syntax`: a zone, or nothing
+  // For a text, which may be empty, these replace `field` and `syntax`.
+  std::string ClusterSettings::*text_field = nullptr;
+  Result<void> (*check_text)(std::string_view) = nullptr;
 
   // The text of this value in SettingValues.
   Result<std::string> canonical(std::string_view text) const;
@@ -135,5 +137,6 @@ struct ClusterSetting {
 std::span<const ClusterSetting> cluster_setting_table();
 std::span<const ClusterSetting> stored_setting_table();  // also those that are no parameters
 const ClusterSetting* find_cluster_setting(std::string_view name);  // any case; nullptr: none
+const ClusterSetting* find_stored_setting(std::string_view name);
 
 }  // namespace coterie::state

@@ -30,7 +30,7 @@ bool is_copied_to_standby(const ClusterSetting& setting) {
   constexpr int64_t ClusterSettings::*sizes[] = {
       &ClusterSettings::maxmemory, &ClusterSettings::memory_credit, &ClusterSettings::once_memory,
       &ClusterSettings::fence_memory, &ClusterSettings::view_memory};
-  return setting.zone == nullptr && std::ranges::count(sizes, setting.field) == 0;
+  return setting.text_field == nullptr && std::ranges::count(sizes, setting.field) == 0;
 }
 
 }  // namespace coterie::state

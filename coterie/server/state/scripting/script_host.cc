@@ -16,6 +16,7 @@
 #include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/renamed_commands.h"
 #include "coterie/server/state/data/undo.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/observer.h"
@@ -96,6 +97,8 @@ class StateHost final : public script::Host {
   }
 
   Answer call(Words words, uint64_t steps_left) override {
+    std::vector<std::string_view> renamed;
+    words = with_own_name(words, renamed);
     Answer answer{};
     const bool is_complete = entry_steps_.completes(state_.stored_values,
                                                     [&] { answer = make_call(words, steps_left); });
@@ -150,12 +153,16 @@ class StateHost final : public script::Host {
   }
 
   bool is_command(Words words) const override {
+    std::vector<std::string_view> renamed;
+    words = with_own_name(words, renamed);
     return find(words) != nullptr || is_about_node(words[0], 1);  // without those of later levels
   }
 
   // The table of the state lacks the categories of the other commands of connections.
   Leave may_call(Words words) const override {
     if (account_ == nullptr) return {};
+    std::vector<std::string_view> renamed;
+    words = with_own_name(words, renamed);
     const CommandDefinition* command = find(words);
     if (command == nullptr || (command->run == nullptr && command->family == Family::none &&
                                &checked_as(*command, words) == command))
@@ -190,6 +197,17 @@ class StateHost final : public script::Host {
   Answer leave_group() {
     left_group_ = true;
     return {.reply = {}, .out_of_memory = true};  // an ending that the script cannot catch
+  }
+
+  // A command that is gone gets the empty name, which no command has.
+  Words with_own_name(Words words, std::vector<std::string_view>& renamed) const {
+    const std::string& list = state_.settings.renamed_commands;
+    if (list.empty()) return words;
+    const std::string_view name = command_called_by(list, words[0]).value_or("");
+    if (name.data() == words[0].data()) return words;
+    renamed.assign(words.begin(), words.end());
+    renamed[0] = name;
+    return renamed;
   }
 
   const CommandDefinition* find(Words words) const {

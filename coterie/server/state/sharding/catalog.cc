@@ -135,7 +135,9 @@ Payload encode_catalog(const StateData& control) {
   if (control.users != nullptr) catalog.users = control.users->encode();
   for (const ClusterSetting& setting : stored_setting_table()) {
     // Where the leader of a data group should be is said by the map.
-    if (setting.zone != nullptr || setting.feature_level > control.feature_level) continue;
+    if (setting.text_field == &ClusterSettings::prefer_zone ||
+        setting.feature_level > control.feature_level)
+      continue;
     catalog.settings.emplace_back(setting.name);
     catalog.settings.push_back(setting.print(control.settings));
   }
