@@ -9,16 +9,24 @@ namespace {
 
 constexpr std::string_view missing_commands[] = {
     // clang-format off
-    "arcount", "ardel", "ardelrange", "arget", "argetrange", "argrep", "arinfo", "arinsert",
-    "arlastitems", "arlen", "armget", "armset", "arnext", "arop", "arring", "arscan", "arseek",
-    "arset", "client|import-source", "clusterscan", "cluster|addslots", "cluster|addslotsrange",
-    "cluster|bumpepoch", "cluster|cancelslotmigrations", "cluster|count-failure-reports",
-    "cluster|delslots", "cluster|delslotsrange", "cluster|flushslot", "cluster|flushslots",
-    "cluster|forget", "cluster|getslotmigrations", "cluster|links", "cluster|meet",
-    "cluster|migrateslots", "cluster|migration", "cluster|replicate", "cluster|reset",
-    "cluster|saveconfig", "cluster|set-config-epoch", "cluster|setslot", "cluster|slot-stats",
-    "cluster|syncslots", "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
-    "pfselftest", "script|debug", "trimslots",
+    "acl|delrole", "acl|digest", "acl|getrole", "acl|roles", "acl|setrole", "arcount", "ardel",
+    "ardelrange", "arget", "argetrange", "argrep", "arinfo", "arinsert", "arlastitems", "arlen",
+    "armget", "armset", "arnext", "arop", "arring", "arscan", "arseek", "arset", "backup|abort",
+    "backup|cleanup", "backup|help", "backup|list", "backup|seal", "backup|start", "backup|status",
+    "bitconvert", "bitrangeintarray", "bitroarop", "bless|clear", "bless|get", "bless|scan",
+    "bless|set", "blmovem", "bzmove", "client|import-source", "clusterscan", "cluster|addslots",
+    "cluster|addslotsrange", "cluster|bumpepoch", "cluster|cancelslotmigrations",
+    "cluster|count-failure-reports", "cluster|delslots", "cluster|delslotsrange",
+    "cluster|flushslot", "cluster|flushslots", "cluster|forget", "cluster|getslotmigrations",
+    "cluster|links", "cluster|meet", "cluster|migrateslots", "cluster|migration",
+    "cluster|replicate", "cluster|reset", "cluster|saveconfig", "cluster|set-config-epoch",
+    "cluster|setslot", "cluster|slot-stats", "cluster|syncslots", "commandlog|get",
+    "commandlog|help", "commandlog|len", "commandlog|reset", "config|info", "himport|discard",
+    "himport|discardall", "himport|prepare", "himport|set", "lmovem", "pfselftest", "phdel",
+    "phget", "phgetall", "phmget", "phmset", "phpathcount", "phpathdel", "phpathexists",
+    "phpathscan", "phprefixes", "phscan", "phset", "saddex", "script|debug", "sdiffcard", "sexpire",
+    "sexpireat", "sexpiretime", "spersist", "spexpire", "spexpireat", "spexpiretime", "spttl",
+    "sttl", "sunioncard", "trimslots", "zmove", "zmovemember",
     // clang-format on
 };
 

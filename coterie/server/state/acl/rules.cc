@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/base/features.h"
 #include "coterie/server/state/acl/missing_commands.h"
@@ -41,6 +42,12 @@ static_assert(pattern_bytes_max == 512 && selectors_max == 64);
 constexpr Complaint ambiguous_in_selector =
     "A rule in a selector cannot contain quotes or end with ')'. In a pattern, use ? or [)] "
     "instead";
+
+constexpr Complaint rule_for_databases =
+    "Valkey's rules for databases are not supported, except alldbs: tell the data apart by a "
+    "prefix of their keys";
+constexpr Complaint rule_for_roles =
+    "Valkey's roles are not supported: give each user the rules of its roles, as selectors";
 
 // What decides which names a rule may have.
 struct KnownNames {
@@ -115,9 +122,11 @@ Complaint add_command_rule(Selector& selector, std::string_view text, const Know
   if (rule.name.starts_with('@')) {
     rule.category = category_bit(text.substr(2));
     // Without a bit, a rule applies to nothing, because no command has its name.
+    const bool is_newer = (rule.name == "@pathhash" || rule.name == "@ratelimit") &&
+                          level_has(known.feature_level, Feature::redis_8_results);
     if ((is_missing_category(rule.name.substr(1))
              ? predates(known.feature_level, Old::missing_categories)
-             : rule.category == 0) ||
+             : rule.category == 0 && !is_newer) ||
         (rule.name == "@json" && predates(known.feature_level, Old::json)))
       return unknown_name;
   } else if (known.preparation != nullptr) {
@@ -158,6 +167,11 @@ Complaint change_selector(Selector& selector, std::string_view rule, const Known
     return add_pattern(selector.channels, rule.substr(1), Access::read_write);
   } else if (rule[0] == '+' || rule[0] == '-') {
     return add_command_rule(selector, rule, known);
+  } else if (known.preparation != nullptr &&
+             (same_word(rule, "resetdbs") || same_word(rule.substr(0, 3), "db="))) {
+    return rule_for_databases;
+  } else if (known.preparation != nullptr && same_word(rule.substr(0, 5), "role=")) {
+    return rule_for_roles;
   } else {
     return syntax_error;
   }
@@ -229,6 +243,15 @@ constexpr Complaint many_rules =
     "or several users";
 static_assert(user_words_max == 2'048 && user_bytes_max == 65'536);
 
+// Valkey writes `alldbs` for each user and selector. It says what always holds here, so it stays out of the log.
+std::string without_all_databases(std::string_view rule) {
+  const auto is_idle = [](std::string_view word) { return same_word(word, "alldbs"); };
+  if (!rule.starts_with('(')) return is_idle(rule) ? "" : std::string(rule);
+  std::vector<std::string_view> words = split_at_spaces(rule.substr(1, rule.size() - 2));
+  if (std::erase_if(words, is_idle) == 0) return std::string(rule);
+  return fmt::format("({})", fmt::join(words, " "));
+}
+
 // Makes one rule of each selector, and with `preparation` a hash of each password.
 std::expected<std::vector<std::string>, Refusal> join_rules(Rules rules,
                                                             const Preparation* preparation) {
@@ -252,6 +275,7 @@ std::expected<std::vector<std::string>, Refusal> join_rules(Rules rules,
     if (rule.ends_with(')')) open = nullptr;
   }
   if (open != nullptr) return std::unexpected(Refusal{unmatched_parenthesis, std::string(*open)});
+  if (preparation != nullptr) std::ranges::transform(joined, joined.begin(), without_all_databases);
   return joined;
 }
 
@@ -296,6 +320,7 @@ std::string about_syntax_error(const std::vector<std::string>& rules, const std:
 
 // The error is what follows "FILE:LINE: ".
 Result<NamedUser> parse_line(Rules words, const Preparation& preparation) {
+  if (words[0] == "role") return fail(Fault::invalid, std::string(rule_for_roles));
   if (words[0] != "user" || words.size() < 2)
     return fail(Fault::invalid, "should start with user keyword followed by the username");
   if (const auto name = check_user_name(words[1]); !name)
@@ -346,14 +371,34 @@ Result<User> parse_user(std::string_view description, uint16_t feature_level) {
   return apply_rules(User(), split_at_spaces(description), feature_level);
 }
 
+std::string acl_file_with_all_channels(std::string_view text) {
+  std::string widened;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find('\n'), text.size());
+    const auto words = split_at_spaces(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+    for (size_t i = 0; i < words.size(); ++i) {
+      if (i > 1 && words[i].starts_with('(')) {
+        widened += fmt::format("(allchannels {} ", words[i].substr(1));
+      } else {
+        const bool begins = i == 1 || (i > 1 && same_word(words[i], "reset"));
+        widened += fmt::format("{}{} ", words[i], begins ? " allchannels" : "");
+      }
+    }
+    widened += '\n';
+  }
+  return widened;
+}
+
 Result<std::vector<NamedUser>> parse_acl_file(std::string_view text, std::string_view file_name,
                                               const Preparation& preparation) {
   constexpr size_t errors_max = 10;
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   std::vector<NamedUser> users;
   std::set<std::string> names;
   std::string errors;
   for (size_t line = 1, wrong = 0; !text.empty() && wrong < errors_max; ++line) {
+    // Files that were put one behind the other bring their marks along.
+    if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
     const size_t end = std::min(text.find('\n'), text.size());
     const auto words = split_at_spaces(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));

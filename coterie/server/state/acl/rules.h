@@ -65,4 +65,8 @@ struct NamedUser {
 Result<std::vector<NamedUser>> parse_acl_file(std::string_view text, std::string_view file_name,
                                               const Preparation& preparation);
 
+// The same lines, as Redis reads them under `acl-pubsub-default allchannels`: each user and each selector
+// begins with all channels, and so does a user after `reset`.
+std::string acl_file_with_all_channels(std::string_view text);
+
 }  // namespace coterie::state::acl
