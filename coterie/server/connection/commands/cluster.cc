@@ -465,9 +465,9 @@ constexpr CommandDefinition cluster_subcommands[] = {
     state::help_of("cluster|help"),
 };
 
-// Administrative, but it only asks.
+// An application asks this to find the primary, so `-@dangerous` and `-@admin` must leave it.
 constexpr CommandDefinition query(CommandDefinition command) {
-  command.flags = flag_admin;
+  command.categories = acl_connection;
   command.audit = state::Audit::never;
   return command;
 }
