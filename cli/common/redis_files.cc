@@ -51,7 +51,8 @@ bool is_whole_redis_file(const std::string& path) {
   if (!path.ends_with(".rdb") && std::filesystem::exists(path + ".manifest", error)) return false;
   const std::string start = shape_of_beginning(path);
   return path.ends_with(".rdb") || path.ends_with(".aof") || start == "REDIS9999" ||
-         start == "VALKEY999" || start.starts_with("*9\r\n$9") || start.starts_with("#TS:9");
+         start == "VALKEY999" || start.starts_with("VCS\1") || start.starts_with("*9\r\n$9") ||
+         start.starts_with("#TS:9");
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "cli/subcommands.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/operate/import/survey.h"
+#include "coterie/server/state/data/renamed_commands.h"
 
 namespace coterie::cli {
 
@@ -57,10 +58,11 @@ void end_on_unreadable_file(int /*number*/) {
 struct ImportFlags {
   explicit ImportFlags(Flags& flags);
   bool is_server() const { return from.find("://") != std::string::npos; }
+  std::string renamings() const;
   std::string mistake() const;  // empty: there is none
   Result<client::RedisUrl> source_url() const;
 
-  std::string from, user, password_file, ca_file, cert_file, key_file;
+  std::string from, user, password_file, ca_file, cert_file, key_file, renamed_commands;
   std::string compare = "end", spool = "/var/tmp";
   uint64_t patience_s = 60;
   bool follow = false, scan = false, replace = false, merge = false, force = false, dry_run = false;
@@ -94,9 +96,14 @@ ImportFlags::ImportFlags(Flags& flags) {
   flags.on("--copy-users", copy_users,
            "also create the server's users that the target lacks, except those without a password");
   flags.on("--scan", scan, "copy with SCAN and DUMP without trying PSYNC");
-  flags.text("--spool", "DIR", spool, "where a server's copy and writes wait to be applied");
+  flags.text("--spool", "DIR", spool,
+             "where a server's copy and writes wait to be applied, and where a compressed file is "
+             "unpacked");
   flags.number("--patience", "SECONDS", patience_s,
                "how long to keep trying when the source or the target does not answer");
+  flags.text("--from-renamed", "LIST", renamed_commands,
+             "the source's rename-command directives, as in 'flushall=secret del=remove'; "
+             "by default $COTERIE_FROM_RENAMED");
   flags.text("--from-user", "NAME", user, "log in to the source as this user");
   flags.text("--from-password-file", "FILE", password_file,
              "a file whose first line is the source's password");
@@ -110,9 +117,17 @@ ImportFlags::ImportFlags(Flags& flags) {
       "file is damaged; 69 no answer; 73 the spool is full; 75 interrupted, run it again.");
 }
 
+// The new names are secrets, which `ps` would show in a flag.
+std::string ImportFlags::renamings() const {
+  const char* inherited = std::getenv("COTERIE_FROM_RENAMED");
+  return renamed_commands.empty() && inherited != nullptr ? inherited : renamed_commands;
+}
+
 std::string ImportFlags::mistake() const {
   if (from.empty()) return "--from is needed: a file or folder of Redis, or redis://HOST:PORT";
   if (from == "-") return "a file is read twice, so it cannot come through a pipe: name the file";
+  if (const auto list = state::parse_renamings(renamings()); !list)
+    return "--from-renamed: " + list.error().message;
   if (replace && merge) return "--replace and --merge exclude each other";
   if (follow && scan) return "--scan sees no later writes, so it excludes --follow";
   if (patience_s < 1 || patience_s > 86'400) return "--patience is from 1 to 86400 seconds";
@@ -146,6 +161,7 @@ importer::Options import_options(const ImportFlags& given, std::vector<client::R
                                  Progress& progress) {
   importer::Options options;
   options.target = std::move(target);
+  options.renamed_commands = given.renamings();
   if (given.replace) options.existing = importer::Options::Existing::replace;
   if (given.merge) options.existing = importer::Options::Existing::merge;
   if (given.compare == "early") options.compare = importer::Options::Compare::early;

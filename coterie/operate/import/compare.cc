@@ -53,6 +53,16 @@ Result<void> write_sample(uint64_t db, const Sample& sample, Target& target) {
 // Empty: there is none. `tolerance_ms`: for deadlines.
 std::string_view difference_of(uint64_t db, const Sample& original, const Sample& copy,
                                int64_t horizon_ms, int64_t tolerance_ms) {
+  // Most strings come back byte for byte, but for the version and the checksum at the payload's end.
+  const auto string_in = [](const Sample& sample) {
+    constexpr size_t end_bytes = 10;
+    const std::string_view payload = sample.payload ? std::string_view(*sample.payload) : "";
+    const bool is_string = payload.size() > end_bytes && payload[0] == '\0';
+    return payload.substr(0, is_string ? payload.size() - end_bytes : 0);
+  };
+  if (original.deadline_ms == copy.deadline_ms && !string_in(copy).empty() &&
+      string_in(original) == string_in(copy))
+    return {};
   const auto content = [&](const Sample& sample) -> std::optional<Content> {
     if (!sample.payload) return Content{.is_empty = true};
     const Result<EncodedValue> value = value_in_payload(*sample.payload);

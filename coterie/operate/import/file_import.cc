@@ -172,7 +172,9 @@ Result<void> FileImport::replay(std::string_view verb, const Replay::Sink& sink,
     if (end < offset_) continue;
     const uint64_t from = std::max(offset_, first + file.snapshot_bytes);
     const uint64_t db = offset_ > first ? db_ : 0;  // each file begins in database 0
-    replay_.emplace(static_cast<int64_t>(from), db, Replay::Role{.of_files = true}, sink, report);
+    replay_.emplace(static_cast<int64_t>(from), db,
+                    Replay::Role{.of_files = true, .renamed_commands = options_.renamed_commands},
+                    sink, report);
     AofReader reader(file.content.bytes(), from - first);
     const std::function<std::string()> progress = [&] {
       return fmt::format("{} {} of {}", verb, mebibytes(first + reader.offset()),

@@ -30,11 +30,12 @@ struct Options {
   bool accepts_clients = false;     // of a target that cannot keep them out; `force` does too
   bool dry_run = false;             // stop before the first write
   Duration patience = seconds(60);  // with a source or a target that does not answer
+  std::string renamed_commands;     // of the source: see server/state/data/renamed_commands.h
+  std::string spool_directory = "/var/tmp";
 
   // For a running server.
   bool scan = false;                               // do not try PSYNC
   bool copy_settings = false, copy_users = false;  // otherwise their differences are only named
-  std::string spool_directory = "/var/tmp";
   const std::atomic<bool>* switch_over = nullptr;  // follow until it is set. nullptr: do not follow
 
   // Both take one line. `progress` is called often, and need not ask for its text.

@@ -53,12 +53,21 @@ TEST(RdbFiles, EveryTruncationAndEveryChangedBitIsRefused) {
 TEST(RdbFiles, TheHeaderDecidesWhatType22AndOpcode243Mean) {
   const std::string hash = "\x16\1h\1\1f\1v"s + std::string(8, '\xff');
   EXPECT_EQ(surveyed(file_of(80, hash)).value().keys, 1u);
-  EXPECT_TRUE(refusal(file_of(12, hash)).starts_with("has, at byte 9, the type or opcode 22,"));
+  EXPECT_TRUE(refusal(file_of(12, hash)).starts_with("has, at byte 9, the type or opcode 22 of"));
   const std::string metadata = "\xf3\1name\2\5\0"s + string_item;
   EXPECT_EQ(surveyed(file_of(13, metadata)).value().keys, 1u);
   EXPECT_TRUE(refusal(file_of(80, metadata)).starts_with("has, at byte 9, a slot migration"));
-  EXPECT_TRUE(refusal(file_of(16, "")).starts_with("has version 16 of the RDB format of Redis"));
-  EXPECT_TRUE(refusal(file_of(81, "")).starts_with("has version 81 of the RDB format of Valkey"));
+}
+
+TEST(RdbFiles, ANewerVersionIsReadAsTheLastOfItsFamily) {
+  const std::string hash = "\x16\1h\1\1f\1v"s + std::string(8, '\xff');
+  EXPECT_EQ(surveyed(file_of(81, hash)).value().keys, 1u);
+  EXPECT_TRUE(
+      refusal(file_of(17, hash)).starts_with("has, at byte 9, the type or opcode 22 of Redis"));
+  EXPECT_TRUE(refusal("REDIS0080\xff").starts_with("has version 80 of the RDB format of Redis"));
+  EXPECT_TRUE(refusal("VALKEY017\xff").starts_with("has version 17 of the RDB format of Valkey"));
+  for (const auto& [newer, known] : {std::pair<uint16_t, uint16_t>(17, 14), {81, 80}})
+    EXPECT_EQ(older_payload(payload_of({newer, 0, "\1v"})), payload_of({known, 0, "\1v"}));
 }
 
 TEST(RdbFiles, ModulesAreNamedAndSlotNumbersAreNotUsed) {

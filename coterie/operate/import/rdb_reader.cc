@@ -19,6 +19,8 @@ namespace {
 namespace rdb = state::rdb;
 
 constexpr uint8_t module_encoding = 7, array_encoding = 28;
+constexpr uint8_t path_hash_of_valkey = 23;
+constexpr uint8_t bitmap_encoding = 33, packed_expiring_set = 34, expiring_set = 35;
 constexpr uint16_t first_version_with_checksum = 5;
 constexpr size_t checksum_bytes = 8, raw_id_bytes = 16, time_bytes = 8;
 
@@ -101,13 +103,21 @@ void skip_array(rdb::Reader& in) {
 bool skip_value(rdb::Reader& in, uint8_t encoding, uint16_t version) {
   if (encoding >= 22 && version == rdb::version_of_valkey_9) {
     if (encoding == 22) skip_each(in, [&] { in.skip_string(), in.skip_string(), in.raw(8); });
-    return encoding == 22;
+    if (encoding == path_hash_of_valkey) {
+      skip_each(in, [&] {
+        in.skip_string();
+        skip_each(in, [&] { in.skip_string(), in.skip_string(); });
+      });
+    }
+    return encoding <= path_hash_of_valkey;
   }
   const auto is = [&](std::initializer_list<uint8_t> all) {
     return std::ranges::count(all, encoding) > 0;
   };
-  if (is({24, 25})) in.raw(time_bytes);
-  if (is({0, 11, 12, 13, 16, 17, 20, 25})) {
+  if (encoding >= bitmap_encoding && version < rdb::version_of_redis_8_10) return false;
+  if (is({24, 25, packed_expiring_set, expiring_set})) in.raw(time_bytes);
+  if (encoding == bitmap_encoding) in.length();
+  if (is({0, 11, 12, 13, 16, 17, 20, 25, bitmap_encoding, packed_expiring_set})) {
     in.skip_string();
   } else if (is({1, 2, 14})) {
     skip_each(in, [&] { in.skip_string(); });
@@ -115,7 +125,7 @@ bool skip_value(rdb::Reader& in, uint8_t encoding, uint16_t version) {
     skip_each(in, [&] { skip_numbers(in, encoding == 24), in.skip_string(), in.skip_string(); });
   } else if (encoding == 5) {
     skip_each(in, [&] { in.skip_string(), in.raw(8); });
-  } else if (encoding == 18) {
+  } else if (is({18, expiring_set})) {
     skip_each(in, [&] { in.length(), in.skip_string(); });
   } else if (is({15, 19, 21, 26, 27})) {
     skip_stream(in, static_cast<rdb::StreamFormat>(encoding));
@@ -173,15 +183,12 @@ Result<RdbReader> RdbReader::open(std::string_view file) {
     if (digit < '0' || digit > '9') return fail(Fault::corrupt, "is damaged in its header");
     version = static_cast<uint16_t>(version * 10 + (digit - '0'));
   }
-  if (of_valkey ? version == rdb::version_of_valkey_9
-                : version >= first_version_with_checksum && version <= rdb::version_of_redis_8_10)
-    return RdbReader(file, version);
-  return fail(
-      Fault::invalid,
-      fmt::format(
-          "has version {1} of the RDB format of {0}. Those of Redis 5 to 8.10 (up to 15) and of "
-          "Valkey 9 (80) can be read",
-          of_valkey ? "Valkey" : "Redis", version));
+  if (version >= first_version_with_checksum && of_valkey == (version >= rdb::version_of_valkey_9))
+    return RdbReader(file, rdb::known_version(version));
+  return fail(Fault::invalid,
+              fmt::format("has version {1} of the RDB format of {0}. Those of Redis (5 to 79) and "
+                          "of Valkey (from 80 on) can be read",
+                          of_valkey ? "Valkey" : "Redis", version));
 }
 
 // Damage can look like something unknown, so the checksum decides between the two.
@@ -294,9 +301,10 @@ Result<bool> RdbReader::take_key(uint8_t encoding, RdbItem& item) {
   }
   const uint64_t begin = offset();
   if (!skip_value(in_, encoding, version_)) {
-    return failure(fmt::format(
-        "the type or opcode {}, which no release of {} writes", encoding,
-        version_ == rdb::version_of_valkey_9 ? "Valkey 9.0 or 9.1" : "Redis 5 to 8.10"));
+    return failure(
+        fmt::format("the type or opcode {} of {}, which Coterie does not know: remove such keys "
+                    "from the source, or use a newer Coterie",
+                    encoding, version_ == rdb::version_of_valkey_9 ? "Valkey" : "Redis"));
   }
   item.value = {version_, encoding, file_.substr(begin, offset() - begin)};
   return true;
@@ -338,7 +346,7 @@ Result<EncodedValue> value_in_payload(std::string_view payload) {
   constexpr size_t end_bytes = 2 + checksum_bytes;
   if (payload.size() <= end_bytes) return fail(Fault::corrupt, "a reply of DUMP is too short");
   const std::string_view body = payload.substr(0, payload.size() - end_bytes);
-  const uint16_t version = rdb::version_of(payload);
+  const uint16_t version = rdb::known_version(rdb::version_of(payload));
   rdb::Reader in(body);
   uint8_t encoding = in.byte();
   if (encoding == rdb::opcode_of_family && version != rdb::version_of_valkey_9) {
@@ -363,7 +371,9 @@ std::string payload_of(const EncodedValue& value) {
 
 std::optional<std::string> older_payload(std::string_view payload) {
   const Result<EncodedValue> value = value_in_payload(payload);
-  if (!value || value->version != rdb::version_of_redis_8_10) return std::nullopt;
+  if (!value ||
+      (value->version != rdb::version_of_redis_8_10 && value->version == rdb::version_of(payload)))
+    return std::nullopt;
   const size_t end = payload.size() - checksum_bytes;
   const uint64_t stored = stored_checksum(payload.substr(end));
   if (stored != 0 && stored != rdb::checksum(payload.substr(0, end))) return std::nullopt;
@@ -371,7 +381,13 @@ std::optional<std::string> older_payload(std::string_view payload) {
 }
 
 std::string foreign_type_of(const EncodedValue& value) {
-  if (value.encoding != module_encoding) return value.encoding == array_encoding ? "arrays" : "";
+  if (value.version == rdb::version_of_valkey_9 && value.encoding == path_hash_of_valkey)
+    return "path hashes";
+  if (value.encoding == array_encoding) return "arrays";
+  if (value.encoding == bitmap_encoding) return "Roaring bitmaps";
+  if (value.encoding == packed_expiring_set || value.encoding == expiring_set)
+    return "sets whose members expire";
+  if (value.encoding != module_encoding) return "";
   const uint64_t id = rdb::Reader(value.bytes).length();
   if (id == state::module_id_of_documents || rdb::is_module_of_fields(id)) return "";
   if (const auto version = state::version_of_document(id))

@@ -1,4 +1,5 @@
-// Reads an RDB file of Redis 5 to 8.10 or Valkey up to 9.1, an item at a time (docs/formats/rdb.md).
+// Reads an RDB file of Redis from 5 on or of Valkey, an item at a time (docs/formats/rdb.md). A version that is
+// newer than the known ones counts as the last of those (rdb::known_version).
 // It finds where each value ends without decoding it, so only hash templates take memory that grows with the file.
 // The bytes may be anything. Errors continue the sentence "The file ...".
 #pragma once
@@ -81,7 +82,7 @@ Result<EncodedValue> value_in_payload(std::string_view payload);
 // Version 15 becomes 14, which every cluster takes.
 std::string payload_of(const EncodedValue& value);
 // The same for the payload of a replicated RESTORE or FUNCTION RESTORE, which also gets the checksum
-// that Redis may have left out. None: it has another version, or is damaged.
+// that Redis may have left out. None: it has an older version, or is damaged.
 std::optional<std::string> older_payload(std::string_view payload);
 
 // "arrays", "values of the module type MBbloom--". Empty: Coterie has this type.

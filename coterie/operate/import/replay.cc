@@ -9,6 +9,7 @@
 
 #include "coterie/base/text/readable.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/renamed_commands.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -28,6 +29,24 @@ bool is_of_any_db(std::string_view name) {
 bool is_long_string(Words words) {
   return is_one_of(words[0], {"set"}) && words.size() >= 3 && !fits_a_step(words) &&
          fits_a_step(words.first(2));
+}
+
+// Indexes are not copied, so a change of one would meet nothing. RediSearch passes its commands on under
+// names of its own. A drop that also deletes the documents is more than such a change.
+bool only_changes_index(Words words) {
+  std::string_view name = words[0].substr(words[0].starts_with('_') ? 1 : 0);
+  if (!state::same_word(name.substr(0, 3), "ft.")) return false;
+  name.remove_prefix(3);
+  const Words options = words.subspan(std::min<size_t>(words.size(), 2));
+  const auto has = [&](std::initializer_list<std::string_view> names) {
+    return std::ranges::any_of(options, [&](auto word) { return is_one_of(word, names); });
+  };
+  if (is_one_of(name, {"drop", "_dropifx"})) return has({"keepdocs", "_forcekeepdocs"});
+  if (is_one_of(name, {"dropindex", "_dropindexifx"}))
+    return !has({"dd"}) || has({"_forcekeepdocs"});
+  return is_one_of(name, {"create", "_createifnx", "alter", "_alterifnx", "aliasadd",
+                          "_aliasaddifnx", "aliasdel", "_aliasdelifx", "aliasupdate", "synupdate",
+                          "dictadd", "dictdel", "internal_update"});
 }
 
 // Beyond the words if there is none.
@@ -83,6 +102,14 @@ Result<void> Replay::run(int64_t limit) {
 
 // A transaction that is too large for one step is split. Resumed from its middle, it has no MULTI.
 Result<void> Replay::take(Words words, int64_t end) {
+  // Redis passes a client's command on as it was sent, and gives those of its own their usual names.
+  std::vector<std::string_view> renamed;
+  if (const auto name = state::command_called_by(role_.renamed_commands, words[0]);
+      name && name->data() != words[0].data()) {
+    renamed.assign(words.begin(), words.end());
+    renamed[0] = *name;
+    words = renamed;
+  }
   if (is_one_of(words[0], {"multi"})) {
     in_transaction_ = true;
     return {};
@@ -125,8 +152,18 @@ bool Replay::leave_out(Words words) {
   return true;
 }
 
+void Replay::note_index_change() {
+  constexpr std::string_view note =
+      "the source has created or changed search indexes, which are not copied: create them again";
+  if (!std::ranges::contains(report_.notes, note)) report_.notes.emplace_back(note);
+}
+
 Result<void> Replay::pass_on(Words words) {
   const std::string_view name = words[0];
+  if (only_changes_index(words)) {
+    note_index_change();
+    return {};
+  }
   if (is_one_of(name, {"ping", "replconf"})) return {};
   if (is_one_of(name, {"select"}) && words.size() == 2) {
     db_ = static_cast<uint64_t>(state::parse_integer(words[1]).value_or(0));

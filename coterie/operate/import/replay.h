@@ -29,6 +29,7 @@ class Replay {
     bool force = false;
     // No new full copy can help, so what the target cannot take is added to Report::left_out.
     bool of_files = false;
+    std::string_view renamed_commands = {};  // as in Options, which outlive the replay
   };
 
   Replay(int64_t offset, uint64_t db, Role role, Sink sink, Report& report);
@@ -55,6 +56,7 @@ class Replay {
   };
 
   bool leave_out(Words words);
+  void note_index_change();
   Result<void> pass_on(Words words);
   Result<void> pass_on_function(Words words);
   Result<void> pass_on_stream_write(Words words);

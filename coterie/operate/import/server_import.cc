@@ -292,7 +292,8 @@ void ServerImport::begin_replays() {
     const Replay::Role role{.in_cluster = replications_.size() > 1,
                             .leads_functions = i == 0,
                             .merges = options_.existing == Options::Existing::merge,
-                            .force = options_.force};
+                            .force = options_.force,
+                            .renamed_commands = options_.renamed_commands};
     replays_.emplace_back(replications_[i]->first_offset(), marks_[i].db, role, sink, report_);
   }
   target_.position = [this, layout = source_.layout()] {

@@ -348,7 +348,7 @@ Result<MappedFile> copy_by_scan(Primary& primary, const Options& options, Findin
   COTERIE_TRY(file, SpoolFile::create(options.spool_directory));
   const bool of_valkey_9 = major_version(fact(primary.facts(), "valkey_version")) >= 9;
   rdb::Writer out;
-  out.raw(rdb::file_header(of_valkey_9 ? rdb::version_of_valkey_9 : rdb::version_of_redis_8_8));
+  out.raw(rdb::file_header(of_valkey_9 ? rdb::version_of_valkey_9 : rdb::version_of_redis_8_10));
   if (primary.has_exact_deadlines())  // and functions, which came with them
     COTERIE_CHECK(write_libraries(primary, options, out, obstacles));
   COTERIE_TRY(databases, primary.databases());

@@ -10,6 +10,7 @@
 #include "coterie/base/text/readable.h"
 #include "coterie/operate/import/aof_manifest.h"
 #include "coterie/operate/import/aof_reader.h"
+#include "coterie/operate/import/compressed_file.h"
 
 namespace coterie::importer {
 
@@ -47,6 +48,14 @@ bool is_part_of_more(const std::string& path, AofMark mark) {
          (!path.ends_with(".rdb") && fs::exists(path + ".manifest", ignored));
 }
 
+Result<void> unpack(SourceFile& file, const Options& options) {
+  Result<MappedFile> plain = unpacked_file(file.content, options.spool_directory);
+  if (!plain && plain.error().fault == Fault::no_space) return std::unexpected(plain.error());
+  if (!plain) return file.failure(plain.error());
+  file.content = *std::move(plain);
+  return {};
+}
+
 bool begins_with_a_command(std::string_view bytes) {
   return !AofReader(bytes, 0).next().value_or(Words()).empty();
 }
@@ -82,9 +91,11 @@ std::unexpected<Error> SourceFile::failure(const Error& error) const {
 
 Result<SourceFiles> open_source_files(const std::string& path, const Options& options) {
   COTERIE_TRY(file, open_source_file(path));
+  COTERIE_CHECK(unpack(file, options));
   const std::string_view bytes = file.content.bytes();
   if (path.ends_with(".manifest") || bytes.starts_with("file ")) {
     COTERIE_TRY(files, open_listed_files(file));
+    COTERIE_CHECK(unpack(files[0], options));
     return check_append_only(std::move(files), options);
   }
   const AofMark mark = aof_mark_of(bytes);

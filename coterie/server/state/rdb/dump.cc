@@ -265,7 +265,7 @@ Result<Value> restore_value(std::string_view payload, int64_t now_ms, uint16_t f
                 "ERR Bad data format: a JSON document in another encoding than text. Copy it with "
                 "JSON.GET and JSON.SET");
   rdb::Reader in(*body, feature_level, allowance);
-  Value value = read_value(in, in.byte(), rdb::version_of(payload), now_ms);
+  Value value = read_value(in, in.byte(), rdb::known_version(rdb::version_of(payload)), now_ms);
   if (in.too_large()) {
     return fail(Fault::refused,
                 fmt::format("ERR the value is too large for RESTORE (at most {} strings of {} MiB "

@@ -226,6 +226,7 @@ TEST_F(Dumps, NewerVersionsAndShortBackLengthsBeginWithFeatureLevel5) {
     EXPECT_EQ(restore_value(payload, 0, 5).has_value(), version == 14 || version == 80);
     EXPECT_EQ(restore_value(payload, 0, 17).has_value(), version == 14 || version == 80);
     EXPECT_EQ(restore_value(payload, 0, 18).has_value(), version <= 15 || version == 80);
+    EXPECT_TRUE(restore_value(payload, 0, 19));
   }
   for (const rdb::BackLength form : {rdb::BackLength::padded, rdb::BackLength::shortest}) {
     rdb::ListpackWriter members(form);

@@ -22,6 +22,12 @@ inline constexpr uint16_t version_of_redis_8_10 = 15;
 // Valkey counts on from here, and gives the encodings from 22 on meanings of its own.
 inline constexpr uint16_t version_of_valkey_9 = 80;
 
+// A newer version adds encodings, so it is read as the newest known one of its family, until one of those occurs.
+constexpr uint16_t known_version(uint16_t version) {
+  if (version >= version_of_valkey_9) return version_of_valkey_9;
+  return version < version_of_redis_8_10 ? version : version_of_redis_8_10;
+}
+
 // CRC-64/Jones, as payloads and files end with it. `before`: that of the bytes that came before.
 uint64_t checksum(std::string_view bytes, uint64_t before = 0);
 
