@@ -2,9 +2,14 @@
 
 import json
 import struct
+import subprocess
+import tempfile
+import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from typing import NamedTuple
+
+import redis
 
 import servers
 from loads import APPLICATIONS, DATA_TYPES, LOADS, Load, coterie_bench, fill, lasting, measure
@@ -86,6 +91,25 @@ def shards(stack: ExitStack, binary: str) -> Loads:
     yield of_templates("status", server, "COTERIE SHARD LIST", "CLUSTER SLOTS", "INFO")
 
 
+def imports(stack: ExitStack, binary: str) -> Loads:
+    """As in the first load of a stand-in. The rate counts keys."""
+    old, server = servers.redis_alone(stack), servers.coterie(stack, binary, nodes=1)
+    source, path = redis.Redis(port=old.leader_port()), stack.enter_context(tempfile.TemporaryDirectory()) + "/dump.rdb"
+    source.eval("for i = 1, ARGV[1] do redis.call('SET', 's' .. i, redis.sha1hex(i)) for j = 1, 8 do redis.call('HSET', 'h' .. i, 'field' .. j, i) "
+                "redis.call('ZADD', 'z' .. i, j, 'member' .. j) end end", 0, ITEMS)
+    subprocess.run(["redis-cli", "-p", str(old.leader_port()), "--rdb", path], check=True, capture_output=True)
+
+    def rate(seconds: float) -> float:
+        began, keys = time.monotonic(), 0
+        while time.monotonic() - began < seconds:
+            subprocess.run([binary, "import", "--from", path, "--url", f"redis://127.0.0.1:{server.leader_port()}", "--replace"],
+                           check=True, capture_output=True)
+            keys += 3 * ITEMS
+        return keys / (time.monotonic() - began)
+
+    yield CommonLoad("small keys", server, rate)
+
+
 # The nodes of each family end with its ExitStack.
 FAMILIES: dict[str, Callable[[ExitStack, str], Loads]] = {
-    "standard": standard, "types": data_types, "json": documents, "search": search, "tiering": tiering, "shards": shards}
+    "standard": standard, "types": data_types, "json": documents, "search": search, "tiering": tiering, "shards": shards, "import": imports}

@@ -22,7 +22,7 @@ from profile_nodes import PERF_RECORD, check_perf
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 SPEEDUP = 6  # about how much faster optimized code runs
 # The processor time that unoptimized sources may add to a load, as a share of what it takes with all optimized.
-ALLOWED = {"standard": 0.02, "types": 0.1, "json": 0.2, "search": 0.2, "tiering": 0.2, "shards": 0.15, "simulator": 0.35}
+ALLOWED = {"standard": 0.02, "types": 0.1, "json": 0.2, "search": 0.2, "tiering": 0.2, "shards": 0.15, "import": 0.2, "simulator": 0.35}
 # Most of the tests' time.
 SIMULATIONS = ["--seeds 1..3 --duration 2", "--seeds 1..31 --everything --jobs 1",
                "--seeds 1..3 --duration 1 --shards 2 --nodes 3 --clients 8 --shard-first"]
