@@ -14,6 +14,7 @@ enum class Treatment : uint8_t {
   translated,  // by translation.cc
   same,        // Coterie has a setting or a parameter of this name
   no_effect,
+  warned,  // no effect either, but the stock files have it, or else it would be refused
   refused,
 };
 
@@ -21,7 +22,8 @@ struct DirectiveRule {
   Treatment treatment;
   std::string_view names;  // with spaces between them; NAME* stands for all that begin so
   std::string_view note;
-  const char* harmless_value = nullptr;  // of one that is refused: the value that turns it off
+  const char* harmless_value =
+      nullptr;  // of one that is warned of or refused: the value that turns it off
 };
 
 std::span<const DirectiveRule> directive_rules();

@@ -2,6 +2,7 @@
 #include "cli/stand_in/redis_conf.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <deque>
 #include <iostream>
 
@@ -10,6 +11,7 @@
 
 #include "cli/common/files.h"
 #include "cli/serve/serve_options.h"
+#include "cli/stand_in/image_variables.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/written_text.h"
@@ -52,7 +54,7 @@ std::vector<std::string> included_paths(const std::filesystem::path& dir, const 
 }
 
 Result<Directives> directives_in_file(const std::string& path) {
-  COTERIE_TRY(text, read_text_file(path, conf_bytes_max));
+  COTERIE_TRY(text, read_lines_of_bytes(path, conf_bytes_max));
   return directives_in_text(text, path);
 }
 
@@ -62,7 +64,7 @@ Result<Directives> directives_in_input() {
   for (char c = 0; bytes.size() <= conf_bytes_max && std::cin.get(c);) bytes += c;
   if (bytes.size() > conf_bytes_max)
     return fail(Fault::invalid, "standard input has more than 16 MiB");
-  const Result<std::string> text = decode_text(bytes);
+  const Result<std::string> text = decode_text(bytes, {.passes_utf8 = true});
   if (!text) return fail(Fault::invalid, "standard input: " + text.error().message);
   return directives_in_text(*text, "standard input");
 }
@@ -91,15 +93,21 @@ Result<void> add_directives(const Result<Directives>& read, size_t depth, RedisC
 std::string Directive::value() const { return fmt::format("{}", fmt::join(words, " ")); }
 
 std::unexpected<Error> Directive::wrong(std::string_view why) const {
-  // In "requirepass=secret", the name has the value.
-  const size_t end = name.find_first_of("=:,;\xC2");
+  // In "requirepass=secret", the name has the value. So it has after a space that is not ASCII.
+  size_t end = name.find_first_of("=:,;");
+  const auto foreign = std::ranges::find_if(name, [](unsigned char c) { return c > 127; });
+  if (foreign != name.end()) end = std::min(end, static_cast<size_t>(foreign - name.begin()));
   return fail(Fault::invalid, fmt::format("{}: '{}{}' {}", place, readable(name.substr(0, end)),
                                           end == std::string::npos ? "" : "...", why));
 }
 
 Result<Directives> directives_in_text(std::string_view text, const std::string& path) {
+  if (text.contains('\0'))
+    return fail(Fault::invalid, readable(path) + " has zero bytes: save the file as UTF-8");
   Directives all;
   for (size_t number = 1; !text.empty(); ++number) {
+    // Files that were put one behind the other bring their marks along.
+    if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
     const size_t end = std::min(text.find('\n'), text.size());
     const std::string_view line = without_blanks(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));
@@ -110,13 +118,13 @@ Result<Directives> directives_in_text(std::string_view text, const std::string& 
   return all;
 }
 
-Result<Directives> directives_in_flags(Arguments arguments) {
+Result<Directives> directives_in_flags(Arguments arguments, const std::string& place) {
   Directives all;
   for (const std::string& word : arguments) {
     const bool needs_value =
         !all.empty() && all.back().words.empty() && implied_value(all.back().name) == nullptr;
     if (word.starts_with("--") && !needs_value) {
-      COTERIE_TRY(one, directive_in_line(std::string_view(word).substr(2), "the command line"));
+      COTERIE_TRY(one, directive_in_line(std::string_view(word).substr(2), place));
       all.push_back(std::move(one));
     } else if (all.empty()) {
       return fail(
@@ -134,7 +142,12 @@ Result<Directives> directives_in_flags(Arguments arguments) {
 }
 
 Result<RedisConf> read_redis_conf(Arguments arguments) {
+  COTERIE_TRY(of_image, directives_in_environment([](const std::string& name) {
+                const char* text = std::getenv(name.c_str());
+                return std::string(text != nullptr ? text : "");
+              }));
   RedisConf conf;
+  COTERIE_CHECK(add_directives(of_image.first, 0, conf));
   if (!arguments.empty() && !arguments.front().starts_with('-')) {
     std::error_code error;
     conf.file = std::filesystem::absolute(arguments.front(), error);
@@ -145,7 +158,9 @@ Result<RedisConf> read_redis_conf(Arguments arguments) {
     arguments = arguments.subspan(arguments.front() == "-" ? 1 : 0, arguments.size() - 1);
     COTERIE_CHECK(add_directives(directives_in_input(), 0, conf));
   }
+  COTERIE_CHECK(add_directives(of_image.overrides, 0, conf));
   COTERIE_CHECK(add_directives(directives_in_flags(arguments), 0, conf));
+  COTERIE_CHECK(add_directives(of_image.last, 0, conf));
   return conf;
 }
 

@@ -1,5 +1,5 @@
-// Reads the directives of a redis.conf and of redis-server's command line, as Redis 7 and 8 do.
-// Of their meaning it knows only `include` and `dir`, which decide what is read.
+// Reads the directives of a redis.conf and of redis-server's command line, as Redis 7 and 8 do: as
+// bytes. Of their meaning it knows only `include` and `dir`, which decide what is read.
 #pragma once
 
 #include <filesystem>
@@ -27,7 +27,8 @@ using Directives = std::vector<Directive>;
 
 Result<Directives> directives_in_text(std::string_view text, const std::string& path);
 // `--port 7000 --save ""`, also with a name and its value in one argument.
-Result<Directives> directives_in_flags(Arguments arguments);
+Result<Directives> directives_in_flags(Arguments arguments,
+                                       const std::string& place = "the command line");
 
 struct RedisConf {
   std::string file;           // its absolute path; empty: there are only flags
@@ -35,7 +36,8 @@ struct RedisConf {
   Directives directives;      // all others in their order, with those of the included files
 };
 
-// [FILE] [FLAG...], and `-` at either end for standard input. Fault::not_found: a file is missing.
+// [FILE] [FLAG...], and `-` at either end for standard input. In the image, its variables count too
+// (image_variables.h). Fault::not_found: a file is missing.
 Result<RedisConf> read_redis_conf(Arguments arguments);
 
 }  // namespace coterie::cli

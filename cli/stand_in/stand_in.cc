@@ -94,6 +94,17 @@ Result<server::ServeOptions> stand_in_options(const Translation& translation) {
     COTERIE_CHECK(
         state::users_in_file(translation.users, node.acl_file.path, server::command_table()));
   }
+  if (server::AclFile& file = node.acl_file; translation.users_have_all_channels && file.read) {
+    const auto widen = state::acl::acl_file_with_all_channels;
+    file.text_at_start = widen(file.text_at_start);
+    file.read = [widen, read = file.read]() -> Result<std::string> {
+      COTERIE_TRY(text, read());
+      return widen(text);
+    };
+    COTERIE_CHECK(state::users_in_file(file.text_at_start, file.path, server::command_table()));
+  }
+  for (const std::string& warning : translation.warnings)
+    fmt::print(stderr, "{}: warning: {}\n", stand_in_name, warning);
   return options;
 }
 

@@ -7,14 +7,18 @@
 #include <fmt/format.h>
 
 #include "cli/serve/serve_options.h"
+#include "cli/serve/user_options.h"
 #include "cli/stand_in/directive_table.h"
+#include "cli/stand_in/stock_modules.h"
 #include "coterie/base/text/closest_name.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
+#include "coterie/server/state/data/renamed_commands.h"
 #include "coterie/server/state/data/setting_syntax.h"
 #include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/text/numbers.h"
 
 namespace coterie::cli {
 
@@ -23,6 +27,9 @@ namespace {
 bool is_named(const Directive& directive, std::initializer_list<std::string_view> names) {
   return std::ranges::count(names, directive.name) > 0;
 }
+
+// A shell that splits a variable leaves the quotes of --save "" in place.
+bool is_empty_text(std::string_view word) { return word.empty() || word == "\"\"" || word == "''"; }
 
 const ServeSetting* find_serve_setting(std::string_view name) {
   const auto found = std::ranges::find(serve_settings, name, &ServeSetting::name);
@@ -45,21 +52,32 @@ Result<void> check_form(const Directive& one, const DirectiveRule* rule) {
   if (one.words.empty()) return one.wrong("needs a value");
   const bool takes_several =
       (rule != nullptr && rule->treatment >= Treatment::no_effect) ||
-      is_named(one, {"bind", "save", "user", "loadmodule", "client-output-buffer-limit",
+      is_named(one, {"bind", "save", "user", "loadmodule", "rename-command", "shutdown-on-sigint",
+                     "shutdown-on-sigterm", "client-output-buffer-limit",
                      "latency-tracking-info-percentiles"});
   if (one.words.size() == 1 || takes_several) return {};
   return one.wrong(
       "takes one value: put it in quotes if it has spaces, and a comment on its own line");
 }
 
-Result<void> check_module(const Directive& one) {
-  const std::string file = in_lower_case(std::filesystem::path(one.words[0]).filename().string());
-  for (const char* built_in : {"json", "search", "bloom", "vset"}) {
-    if (file.find(built_in) != std::string::npos) return {};
-  }
-  return one.wrong(
-      "is refused: no module can be loaded. JSON, search, Bloom filters and vector sets are built "
-      "in");
+bool is_harmless(const Directive& one, const DirectiveRule& rule) {
+  if (rule.harmless_value == nullptr) return false;
+  const std::string value = in_lower_case(one.value());
+  if (one.name == "locale-collate" && (value == "c" || value == "posix" || value.starts_with("c.")))
+    return true;
+  const std::optional<double> number =
+      state::parse_double(value);  // Redis rewrites 0.01 as 0.010000
+  return value == rule.harmless_value ||
+         (number && number == state::parse_double(rule.harmless_value));
+}
+
+// A newer server may take values that the parameter of the same name does not know.
+bool can_be_shown(const Directive& one) {
+  const server::Parameter* parameter = server::find_parameter(one.name);
+  server::Settings of_node;
+  state::SettingValues of_cluster;
+  return parameter != nullptr && !parameter->fixed() &&
+         parameter->assign(one.value(), of_node, of_cluster);
 }
 
 // An ACL file has no quotes, so passwords go into it as hashes.
@@ -98,7 +116,8 @@ class DirectiveTranslator {
   // Most directives replace an earlier one of their name, and a few add to it.
   Result<void> collect(Directive one) {
     COTERIE_CHECK(check_form(one, find_directive_rule(one.name)));
-    if (one.name == "loadmodule") return check_module(one);
+    if (one.name == "loadmodule") return collect_module(one);
+    if (one.name == "rename-command") return collect_renaming(one);
     if (one.name == "user") {
       COTERIE_TRY(line, acl_line_of(one));
       out_.users += line;
@@ -111,12 +130,38 @@ class DirectiveTranslator {
     Directive& last = last_[one.name];
     if (is_named(one, {"save", "client-output-buffer-limit"})) {
       std::vector<std::string> added = words_between_spaces(one.value());
-      // A shell that splits a variable leaves the quotes of --save "" in place.
-      if (one.value() == "\"\"" || one.value() == "''") added.clear();
+      if (is_empty_text(one.value())) added.clear();
       one.words = added.empty() ? added : std::move(last.words);
       one.words.insert(one.words.end(), added.begin(), added.end());
     }
     last = std::move(one);
+    return {};
+  }
+
+  Result<void> collect_module(const Directive& load) {
+    COTERIE_TRY(found, stock_module_of(load));
+    if (!found.warning.empty()) out_.warnings.push_back(found.warning);
+    for (const Directive& one : found.directives) COTERIE_CHECK(collect(one));
+    return {};
+  }
+
+  // As in Redis, each directive names a command by what the earlier ones have made of it.
+  Result<void> collect_renaming(const Directive& one) {
+    if (one.words.size() != 2) return one.wrong("takes a command and its new name, or \"\"");
+    const std::string from = in_lower_case(one.words[0]);
+    const std::string to = is_empty_text(one.words[1]) ? "" : in_lower_case(one.words[1]);
+    if (from.empty() || from.find_first_of("= ") != std::string::npos)
+      return one.wrong("is wrong: there is no such command");
+    if (to.contains(' ')) return one.wrong("has a new name with a space");
+    const auto earlier = std::ranges::find(renamings_, from, &state::Renaming::name);
+    if (earlier != renamings_.end()) {
+      earlier->name = to;
+    } else if (!to.empty() || !std::ranges::contains(renamings_, from, &state::Renaming::command)) {
+      renamings_.push_back({from, to});
+    }
+    const Result<std::string> list = checked_renamings(state::list_of_renamings(renamings_));
+    if (!list) return one.wrong("is wrong: " + list.error().message);
+    out_.settings["renamed-commands"] = {*list, one.place};
     return {};
   }
 
@@ -130,13 +175,11 @@ class DirectiveTranslator {
       out_.settings[one.name] = {one.value(), one.place};
     } else if (rule->treatment == Treatment::no_effect) {
       out_.without_effect.insert(one.name);
-      // CONFIG GET shows some of them.
-      const server::Parameter* parameter = server::find_parameter(one.name);
-      if (parameter != nullptr && !parameter->fixed())
-        out_.settings[one.name] = {one.value(), one.place};
-    } else if (rule->treatment == Treatment::refused &&
-               (rule->harmless_value == nullptr ||
-                in_lower_case(one.value()) != rule->harmless_value)) {
+      if (can_be_shown(one)) out_.settings[one.name] = {one.value(), one.place};  // by CONFIG GET
+    } else if (rule->treatment == Treatment::warned && !is_harmless(one, *rule)) {
+      out_.warnings.push_back(
+          one.wrong(fmt::format("has no effect: {}", rule->note)).error().message);
+    } else if (rule->treatment == Treatment::refused && !is_harmless(one, *rule)) {
       return one.wrong(fmt::format("is refused: {}", rule->note));
     }
     return {};
@@ -176,6 +219,12 @@ class DirectiveTranslator {
   Result<void> translate_access() {
     if (!out_.users.empty() && !text("aclfile").empty())
       return last_.at("user").wrong("excludes aclfile: keep all users in one place");
+    // Redis' own image ignores the variable, so a Compose file may have it for the application alone.
+    if (!text("requirepass").empty() && last_.at("requirepass").place.ends_with("_PASSWORD")) {
+      out_.warnings.push_back(last_.at("requirepass").place +
+                              " is set, so clients need that password, as in Bitnami's image");
+    }
+    out_.users_have_all_channels = in_lower_case(text("acl-pubsub-default")) == "allchannels";
     COTERIE_TRY(is_protected, number("protected-mode", state::syntax::yes_or_no, -1));
     if (is_protected >= 0) out_.protected_mode = is_protected == 1;
     COTERIE_TRY(databases, number("databases", state::syntax::integer(1), 1));
@@ -193,6 +242,10 @@ class DirectiveTranslator {
     COTERIE_TRY(appends, number("appendonly", state::syntax::yes_or_no, 0));
     out_.appends = appends == 1;
     out_.saves = !last_.contains("save") || !text("save").empty();
+    for (const char* name : {"shutdown-on-sigint", "shutdown-on-sigterm"})
+      out_.saves |= std::ranges::contains(words_between_spaces(in_lower_case(text(name))), "save");
+    COTERIE_TRY(loads_torn_end, number("aof-load-truncated", state::syntax::yes_or_no, 1));
+    out_.loads_torn_end = loads_torn_end == 1;
     for (const auto& [name, file] : {std::pair("dbfilename", &out_.rdb_file),
                                      {"appenddirname", &out_.append_folder},
                                      {"appendfilename", &out_.append_file}}) {
@@ -253,6 +306,7 @@ class DirectiveTranslator {
   }
 
   std::map<std::string, Directive> last_;
+  std::vector<state::Renaming> renamings_;
   Translation out_;
 };
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "cli/serve/config_file.h"
 #include "cli/stand_in/redis_conf.h"
@@ -15,13 +16,17 @@ namespace coterie::cli {
 struct Translation {
   Settings settings;  // those of `coterie serve`
   std::set<std::string> without_effect;
+  std::vector<std::string>
+      warnings;  // about stock directives that ask for something which is lacking
 
   std::optional<uint16_t> plaintext_port;  // beside one with TLS
   std::optional<bool> protected_mode;
   resp::RequestLimits request_limits;
-  std::string users;  // the `user` directives, as an ACL file
+  std::string users;                     // the `user` directives, as an ACL file
+  bool users_have_all_channels = false;  // acl-pubsub-default
 
   bool saves = true, appends = false;
+  bool loads_torn_end = true;  // aof-load-truncated
   std::string rdb_file = "dump.rdb", append_folder = "appendonlydir",
               append_file = "appendonly.aof";
 

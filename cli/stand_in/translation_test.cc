@@ -46,7 +46,7 @@ TEST(RedisDirectives, BecomeSettings) {
 
 TEST(RedisDirectives, AreRefusedWithTheirPlaceAndWithoutTheirValue) {
   for (const std::string line :
-       {"rename-command CONFIG secret", "replicaof secret 1", "min-slaves-to-write 1",
+       {"rename-command NOSUCH secret", "replicaof secret 1", "min-slaves-to-write 1",
         "cluster-enabled yes", "databases 17", "loadmodule /json/secret.so",
         "requirepass secret # mine", "requirepass=secret", "requirepass \"secret",
         "requirepas secret", "requirepass", "port 65536", "tls-port 1", "dbfilename ../secret",
@@ -91,6 +91,7 @@ TEST(RedisDirectives, AreInTheManual) {
       "Coterie |\n|---|---|---|\n";
   for (const DirectiveRule& rule : directive_rules()) {
     std::string treatment = rule.treatment == Treatment::refused     ? "refused"
+                            : rule.treatment == Treatment::warned    ? "a warning"
                             : rule.treatment == Treatment::no_effect ? "no effect"
                                                                      : "translated";
     if (const char* value = rule.harmless_value)

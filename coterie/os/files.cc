@@ -20,7 +20,12 @@ Descriptor open_file(const std::string& path, int flags) {
 }
 
 int set_access(int fd, const FileAccess& access) {
-  const bool owned = ::fchown(fd, access.user, access.group) == 0 ||
+  // A sandbox, such as that of Debian's unit for Redis, may kill a process that calls chown at all.
+  struct stat now {};
+  const bool is_right = ::fstat(fd, &now) == 0 &&
+                        (access.user == now.st_uid || access.user == static_cast<uid_t>(-1)) &&
+                        (access.group == now.st_gid || access.group == static_cast<gid_t>(-1));
+  const bool owned = is_right || ::fchown(fd, access.user, access.group) == 0 ||
                      (access.owner_is_optional && (errno == EPERM || errno == EINVAL));
   return owned && ::fchmod(fd, access.mode) == 0 ? 0 : errno;
 }

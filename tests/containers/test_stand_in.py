@@ -40,6 +40,35 @@ class StandInImage(ImageTest):
             self.assertTrue(redis.Redis(host.address, 6379, password="secret").ping())
             self.assertEqual(container.stop(), 0)
 
+    def test_it_takes_over_the_volume_the_files_and_the_variables_of_bitnami(self):
+        old, host, volume = RedisServer("--appendonly", "yes", "--appendfsync", "always"), Host("redis"), self.folder / "volume"
+        self.addCleanup(old.close)
+        wait_until(lambda: redis.Redis(port=old.port).set("visits", 1), "Redis to write")
+        run("cp", "-r", old.directory, volume)
+        (self.folder / "overrides.conf").write_text("timeout 700\n")
+        # Mount points stay in the image's folder, where the other tests would find them.
+        self.addCleanup(run, "rm", "-r", self.image.root / "bitnami", self.image.root / "opt/bitnami")
+        container = self.site.start(host, ["/opt/bitnami/scripts/redis/run.sh", "--maxmemory", "100mb"],
+                                    {"REDIS_PASSWORD": "secret", "REDIS_DISABLE_COMMANDS": "FLUSHDB,FLUSHALL"},
+                                    [(volume, "/bitnami/redis/data", True),
+                                     (self.folder / "overrides.conf", "/opt/bitnami/redis/mounted-etc/overrides.conf", False)])
+        wait_until(lambda: "Ready to accept connections" in container.output() or not container.running(), "the start")
+        self.assertRaises(redis.AuthenticationError, redis.Redis(host.address, 6379).ping)
+        client = redis.Redis(host.address, 6379, password="secret")
+        self.assertRaisesRegex(redis.ResponseError, "unknown command", client.flushall)
+        self.assertEqual((client.incr("visits"), client.config_get("timeout", "maxmemory")), (2, {"timeout": "700", "maxmemory": str(100 << 20)}))
+        self.assertEqual((os.stat(volume / "dump.rdb.coterie").st_uid, container.stop()), (1001, 0))
+
+    def test_it_takes_the_file_and_the_flags_of_redis_stack(self):
+        host, conf = Host("redis"), self.folder / "redis-stack.conf"
+        conf.write_text("dir /elsewhere\ntimeout 700\n")
+        self.addCleanup(run, "rm", self.image.root / "redis-stack.conf")
+        container = self.site.start(host, None, {"REDIS_ARGS": "--requirepass secret"},
+                                    [(self.site.image_volume("data", "/data"), "/data", True), (conf, "/redis-stack.conf", False)])
+        wait_until(lambda: "Ready to accept connections" in container.output() or not container.running(), "the start")
+        self.assertEqual(redis.Redis(host.address, 6379, password="secret").config_get("timeout", "dir"), {"timeout": "700", "dir": "/data"})
+        self.assertEqual(container.stop(), 0)
+
     def test_protected_mode_can_be_asked_for(self):
         host = Host("redis")
         self.serve(host, self.site.image_volume("data", "/data"), ["--protected-mode", "yes"])

@@ -35,6 +35,11 @@ coterie_python_test(engines.following ${CMAKE_CURRENT_SOURCE_DIR}/test_following
 set_tests_properties(engines.following engines.export PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "${programs}")
 
+coterie_python_test(engines.stock_files ${CMAKE_CURRENT_SOURCE_DIR}/test_stock_files.py)
+coterie_python_test(engines.redis_unit ${CMAKE_CURRENT_SOURCE_DIR}/test_redis_unit.py)
+set_tests_properties(engines.stock_files engines.redis_unit PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
+  ENVIRONMENT "${programs}")
+
 coterie_python_test(engines.s3 ${CMAKE_CURRENT_SOURCE_DIR}/test_s3.py)
 set_tests_properties(engines.s3 PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "${programs};COTERIE_STORE_TEST=$<TARGET_FILE:object_store_test>")

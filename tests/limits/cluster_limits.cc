@@ -176,7 +176,7 @@ Section transfers() {
         "the hash functions differ. `--accept-loss` leaves them out, as a follower does",
         "Exports.test_losses_need_force_and_an_old_file_needs_replace "
         "AnyServer.test_what_it_cannot_hold_is_named_until_it_is_deleted"},
-       {"`rename-command`, `replicaof` and [some other directives](../operate/stand-in.md) in "
+       {"`cluster-enabled`, `replicaof` and [some other directives](../operate/stand-in.md) in "
         "a `redis.conf`",
         "not possible", "the stand-in does not start",
         "RedisDirectives.AreRefusedWithTheirPlaceAndWithoutTheirValue"},

@@ -45,7 +45,8 @@ Result<Descriptor> SocketFile::listen(const UnixSocket& wanted) {
     return cannot(Fault::invalid,
                   errno == ENOENT ? "its folder does not exist" : std::strerror(errno));
   path_ = wanted.path;
-  if (wanted.group && ::lchown(path, static_cast<uid_t>(-1), *wanted.group) != 0)
+  if (wanted.group && *wanted.group != made_.st_gid &&
+      ::lchown(path, static_cast<uid_t>(-1), *wanted.group) != 0)
     return cannot(Fault::invalid, "this user may not give it to the group of unixsocketgroup");
   if ((wanted.mode != 0 && ::chmod(path, wanted.mode) != 0) ||
       ::listen(socket.fd(), SOMAXCONN) != 0)

@@ -1,4 +1,4 @@
-// The commands and categories of Redis 8.8 and of Valkey that Coterie lacks. Rules may name them, so
+// The commands and categories of Redis 8.12 and of Valkey that Coterie lacks. Rules may name them, so
 // that users can be carried over as they are. Any other unknown name is refused, because a misspelt
 // rule would leave a command open.
 #pragma once
