@@ -217,7 +217,6 @@ TEST_F(AclComparison, RandomRulesAndRequestsGiveTheVerdictsOfRedis) {
 // In Redis a category that includes a command includes its subcommands. Here each has its own.
 TEST(AclCategories, ASubcommandHasThoseOfItsCommand) {
   for (const CommandDefinition* command : commands_and_subcommands()) {
-    if (command->name == "sentinel|help") continue;
     const uint32_t outer = command_table().categories_of(command_table().outer_of(*command));
     EXPECT_EQ(command_table().categories_of(*command) & outer, outer) << command->name;
   }
