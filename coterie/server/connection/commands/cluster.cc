@@ -465,9 +465,9 @@ constexpr CommandDefinition cluster_subcommands[] = {
     state::help_of("cluster|help"),
 };
 
-// Administrative, but it only asks.
+// An application asks this to find the primary, so `-@dangerous` and `-@admin` must leave it.
 constexpr CommandDefinition query(CommandDefinition command) {
-  command.flags = flag_admin;
+  command.categories = acl_connection;
   command.audit = state::Audit::never;
   return command;
 }
@@ -540,7 +540,7 @@ constexpr CommandDefinition cluster_definitions[] = {
     {.number = 1604,
      .name = "sentinel",
      .arity = -2,
-     .flags = flag_admin | flag_of_sentinel,
+     .flags = flag_of_sentinel,
      .kind = state::CommandClass::cluster,
      .family = state::Family::server,
      .audit = state::Audit::never,
