@@ -61,22 +61,27 @@ pid_t start_loading_node(server::ServeOptions options, const std::function<void(
   return -1;
 }
 
-bool imports_everything(const std::string& source, const std::string& socket) {
+bool imports_everything(const std::string& source, const std::string& socket,
+                        const std::string& renamed_commands, bool loads_torn_end) {
   const client::RedisUrl url{.host = socket, .port = 0, .password = ""};
-  const pid_t child = os::start_child(
-      {.command = {os::own_program(), "import", "--from", source, "--url", url.text_with_password(),
-                   "--accept-torn-end", "--accept-clients"},
-       .name = "coterie",
-       .output = STDOUT_FILENO,
-       .errors = STDERR_FILENO,
-       .death_signal = SIGKILL});
+  os::ChildPlan plan{.command = {os::own_program(), "import", "--from", source, "--url",
+                                 url.text_with_password(), "--accept-clients"},
+                     .name = "coterie",
+                     .environment = {{"COTERIE_FROM_RENAMED=" + renamed_commands}},
+                     .output = STDOUT_FILENO,
+                     .errors = STDERR_FILENO,
+                     .death_signal = SIGKILL};
+  if (loads_torn_end) plan.command.emplace_back("--accept-torn-end");
+  for (char** variable = environ; *variable != nullptr; ++variable)
+    plan.environment->emplace_back(*variable);
+  const pid_t child = os::start_child(plan);
   return child > 0 && os::reap(child) == 0;
 }
 
 }  // namespace
 
 Result<void> load_redis_data(const std::string& source, const server::ServeOptions& options,
-                             const std::function<Result<void>()>& after_fork) {
+                             bool loads_torn_end, const std::function<Result<void>()>& after_fork) {
   namespace fs = std::filesystem;
   std::signal(SIGCHLD, SIG_DFL);  // if it were ignored, no exit code would be known
   COTERIE_TRY(private_folder, DataFolder::make_temporary());
@@ -86,7 +91,9 @@ Result<void> load_redis_data(const std::string& source, const server::ServeOptio
   fs::remove_all(loading.data, error);
   Result<void> goes_on;
   const pid_t node = error ? -1 : start_loading_node(loading, [&] { goes_on = after_fork(); });
-  const bool is_imported = node > 0 && goes_on && imports_everything(source, socket);
+  const bool is_imported =
+      node > 0 && goes_on &&
+      imports_everything(source, socket, options.node_parameters.renamed_commands, loads_torn_end);
   const bool has_ended = node > 0 && ::kill(node, SIGTERM) == 0 && os::reap(node) == 0;
   if (is_imported && has_ended) {
     if (const std::string aside = options.data + ".replaced"; fs::exists(options.data, error)) {

@@ -13,6 +13,6 @@ namespace coterie::cli {
 // `after_fork` is called before the work begins, and may start threads. Its error ends the load. The reasons
 // for other errors have been printed. REQUIRES: this process has one thread and the folder's lock
 Result<void> load_redis_data(const std::string& source, const server::ServeOptions& options,
-                             const std::function<Result<void>()>& after_fork);
+                             bool loads_torn_end, const std::function<Result<void>()>& after_fork);
 
 }  // namespace coterie::cli

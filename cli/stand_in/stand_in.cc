@@ -97,13 +97,16 @@ Result<server::ServeOptions> stand_in_options(const Translation& translation) {
     COTERIE_CHECK(
         state::users_in_file(translation.users, node.acl_file.path, server::command_table()));
   }
-  if (server::AclFile& file = node.acl_file; translation.users_have_all_channels && file.read) {
+  if (server::AclFile& file = node.acl_file;
+      translation.users_have_all_channels && !file.path.empty()) {
     const auto widen = state::acl::acl_file_with_all_channels;
     file.text_at_start = widen(file.text_at_start);
-    file.read = [widen, read = file.read]() -> Result<std::string> {
-      COTERIE_TRY(text, read());
-      return widen(text);
-    };
+    if (file.is_own_file()) {
+      file.read = [widen, read = file.read]() -> Result<std::string> {
+        COTERIE_TRY(text, read());
+        return widen(text);
+      };
+    }
     COTERIE_CHECK(state::users_in_file(file.text_at_start, file.path, server::command_table()));
   }
   for (const std::string& warning : translation.warnings)
@@ -184,7 +187,7 @@ class StandInNode {
                has_folder ? ", which has changed. The node's data move to " +
                                 readable(options_.data) + ".replaced"
                           : "");
-    return load_redis_data(source, options_, [&] {
+    return load_redis_data(source, options_, translation_.loads_torn_end, [&] {
       return open_port(data_.size_of(source) < few_bytes ? later : now);
     });
   }

@@ -69,14 +69,16 @@ void TurnRunner::warn_of_resets(const state::SettingValues& values) const {
   const auto recorded = settings.started_with.find(self_);
   if (recorded == settings.started_with.end()) return;
   for (const auto& [name, before] : recorded->second) {
-    const state::ClusterSetting* setting = state::find_cluster_setting(name);
+    const state::ClusterSetting* setting = state::find_stored_setting(name);
     if (setting == nullptr || values.contains(name) || setting->print(settings) != before) continue;
     const std::string usual = setting->print(settings.defaults());
     if (usual == before) continue;
-    world_.log(world::LogLevel::warning,
-               fmt::format("this node is no longer started with {}, so the cluster's value returns "
-                           "from '{}' to '{}'",
-                           name, readable(before), usual));
+    const bool is_secret = state::find_cluster_setting(name) == nullptr;
+    world_.log(
+        world::LogLevel::warning,
+        fmt::format("this node is no longer started with {}, so the cluster's value returns "
+                    "{}to '{}'",
+                    name, is_secret ? "" : fmt::format("from '{}' ", readable(before)), usual));
   }
 }
 
