@@ -32,8 +32,13 @@ endif()
 
 coterie_python_test(engines.export ${CMAKE_CURRENT_SOURCE_DIR}/test_export_targets.py)
 coterie_python_test(engines.following ${CMAKE_CURRENT_SOURCE_DIR}/test_following.py)
-set_tests_properties(engines.following engines.export PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
+coterie_python_test(engines.exported_users ${CMAKE_CURRENT_SOURCE_DIR}/test_exported_users.py)
+set_tests_properties(engines.following engines.export engines.exported_users PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "${programs}")
+if(NOT COTERIE_SANITIZE)
+  add_test(NAME engines.follower_bytes COMMAND follower_bytes_test --gtest_filter=*Redis8*:*Valkey*)
+  set_tests_properties(engines.follower_bytes PROPERTIES TIMEOUT 900 SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]" ENVIRONMENT "${programs}")
+endif()
 
 coterie_python_test(engines.s3 ${CMAKE_CURRENT_SOURCE_DIR}/test_s3.py)
 set_tests_properties(engines.s3 PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="

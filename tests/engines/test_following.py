@@ -1,19 +1,32 @@
-"""Redis 8.8 and Valkey 9.1 follow a cluster."""
+"""Redis 8.8 and Valkey 9.1 follow a cluster, and Redis 6.2 tries to."""
 
 import os
 import unittest
 
+from followers.test_follower_promises import Promises
 from followers.test_replicaof import AnyServer, FollowerTest
 from importing import run
 
 
+@unittest.skipUnless("COTERIE_REDIS_6" in os.environ, "needs Redis 6")
+class Redis6(FollowerTest):
+    program = os.environ.get("COTERIE_REDIS_6")
+
+    def test_it_cannot_load_the_copy_and_must_wait_for_the_next(self):
+        node = self.cluster(1)[1]
+        self.follower(node)
+        node.wait_logged("must wait for each further copy")
+        self.wait_logged("Redis can follow from 7.0 on")
+        self.assertLessEqual((self.folder / "redis.log").read_text().count("Full resync from"), 4)
+
+
 @unittest.skipUnless("COTERIE_VALKEY" in os.environ, "needs Valkey")
-class Valkey9(AnyServer, FollowerTest):
+class Valkey9(AnyServer, Promises, FollowerTest):
     program, has_field_deadlines = os.environ.get("COTERIE_VALKEY"), True
 
 
 @unittest.skipUnless("COTERIE_REDIS_8" in os.environ, "needs Redis 8")
-class Redis8(AnyServer, FollowerTest):
+class Redis8(AnyServer, Promises, FollowerTest):
     program, has_field_deadlines, has_vector_sets = os.environ.get("COTERIE_REDIS_8"), True, True
 
     def test_vector_sets_and_with_its_release_named_also_new_streams(self):

@@ -14,8 +14,16 @@ using ::testing::StartsWith;
 using state::patterns_of_large_values;
 using state::words_of_pattern;
 
+constexpr const char* bulk_patterns[] = {"SUNIONSTORE union S union", "ZUNIONSTORE sum 2 Z S",
+                                         "ZREMRANGEBYRANK sum 5 #",   "ZMPOP 1 sum MAX COUNT #",
+                                         "COPY L copy REPLACE",       "MOVE copy 8",
+                                         "SORT L ALPHA STORE copy",   "BITOP NOT bits T",
+                                         "PEXPIRE union 30",          "RENAME union copy"};
+
 struct FollowerTrial : FollowedCluster {
-  explicit FollowerTrial(uint64_t seed) : FollowedCluster(seed), log(seed) {}
+  explicit FollowerTrial(uint64_t seed) : FollowedCluster(seed), log(seed) {
+    follower.drops = [this](const auto&) { return has_faults && random.chance(0.1); };
+  }
 
   void write_something() {
     const auto key = [&] { return std::string(1, "LHSZTXVJB"[random.below(9)]); };
@@ -35,6 +43,8 @@ struct FollowerTrial : FollowedCluster {
              '"' + key() + '"'},
             7);
     if (random.chance(0.001)) write({"FLUSHDB"}, 8);
+    if (random.chance(0.05))
+      write(words_of_pattern(bulk_patterns[random.below(std::size(bulk_patterns))], random), 7);
   }
 
   void step_with_faults() {
@@ -48,6 +58,7 @@ struct FollowerTrial : FollowedCluster {
     follower.receive(random.below(random.chance(0.5) ? 40 : 40'000));
   }
 
+  bool has_faults = true;
   state::RandomLog log;
   state::RedisStreamMaker streams{random};
 };
@@ -61,6 +72,10 @@ TEST(Followers, HoldTheDataOfEachRoundWhateverFails) {
       trial.write_something();
       trial.step_with_faults();
     }
+    trial.has_faults = false;
+    trial.now.monotonic =
+        trial.now.monotonic + seconds(70);  // a node may have refused it for so long
+    trial.step(0);
     trial.connect(0);
     EXPECT_THAT(trial.await_follower(), ::testing::AnyOf("+OK\r\n", StartsWith("-INCOMPLETE")));
     const int64_t now_ms = trial.newest.now_ms();
@@ -69,8 +84,10 @@ TEST(Followers, HoldTheDataOfEachRoundWhateverFails) {
     EXPECT_GT(trial.follower.resumptions, trial.follower.full_copies);
     for (const auto& [name, count] : trial.follower.executed) executed.insert(name);
   }
-  for (const char* name : {"FLUSHDB", "FUNCTION", "HDEL", "HPEXPIREAT", "LPUSH", "LSET", "LTRIM",
-                           "RPUSH", "SETRANGE", "SREM", "VREM", "XACK", "XCLAIM", "XDEL", "ZREM"})
+  for (const char* name :
+       {"BITOP",    "COPY", "MOVE",       "SORT",  "SUNIONSTORE", "SWAPDB", "ZUNIONSTORE",
+        "FUNCTION", "HDEL", "HPEXPIREAT", "LPUSH", "LSET",        "LTRIM",  "RPUSH",
+        "SETRANGE", "SREM", "VREM",       "XACK",  "XCLAIM",      "XDEL",   "ZREM"})
     EXPECT_TRUE(HasFailure() || executed.contains(name)) << name;
 }
 
@@ -96,6 +113,51 @@ TEST(Followers, GetOnlyTheChangesOfLargeValuesAlsoFromAnotherNode) {
   ASSERT_EQ(cluster.await_follower(), "+OK\r\n");
   EXPECT_EQ(cluster.follower.full_copies, 1u);
   EXPECT_LT(cluster.follower.offset - offset, 3'000u);
+}
+
+// It has only what comes unasked, for longer than a transaction asks for.
+TEST(Followers, CannotProveADroppedTransactionByWaiting) {
+  FollowedCluster cluster(1);
+  cluster.connect(0);
+  ASSERT_EQ(cluster.await_follower(), "+OK\r\n");
+  cluster.follower.receive(SIZE_MAX);
+  uint64_t transactions = 0;
+  cluster.follower.drops = [&](const auto&) { return ++transactions == 1; };
+  cluster.write({"SET", "k", "v"});
+  EXPECT_THAT(cluster.await_follower(0), StartsWith("-TRYAGAIN 127.0.0.1:6379 has not caught up"));
+  EXPECT_EQ(cluster.await_follower(), "+OK\r\n");
+  EXPECT_EQ(cluster.follower.data().keyspace.records(), 1u);
+  EXPECT_EQ(transactions, 2u);
+  EXPECT_EQ(cluster.follower.full_copies, 1u);
+}
+
+TEST(Followers, ThatDropATransactionAndLoseTheirLinkAreRepairedByAnotherNode) {
+  FollowedCluster cluster(1);
+  cluster.connect(0);
+  ASSERT_EQ(cluster.await_follower(), "+OK\r\n");
+  uint64_t transactions = 0;
+  cluster.follower.drops = [&](const auto&) { return ++transactions == 1; };
+  cluster.write({"SET", "k", "v"});
+  while (transactions == 0) cluster.step(0), cluster.follower.receive(SIZE_MAX);
+  cluster.connect(1);
+  EXPECT_EQ(cluster.await_follower(), "+OK\r\n");
+  EXPECT_EQ(cluster.follower.data().keyspace.records(), 1u);
+  EXPECT_EQ(cluster.follower.full_copies, 1u);
+}
+
+TEST(Followers, ThatStandStillNeedNoFullCopy) {
+  FollowedCluster cluster(1);
+  cluster.connect(0);
+  ASSERT_EQ(cluster.await_follower(), "+OK\r\n");
+  cluster.follower.drops = [&, is_first = true](const auto&) mutable {
+    if (std::exchange(is_first, false)) cluster.now.monotonic = cluster.now.monotonic + seconds(15);
+    cluster.nodes[0]->hub.turn(cluster.now);
+    return false;
+  };
+  cluster.write({"SET", "k", "v"});
+  EXPECT_EQ(cluster.await_follower(), "+OK\r\n");
+  EXPECT_EQ(cluster.follower.executed["SET"], 2u);
+  EXPECT_EQ(cluster.follower.full_copies, 1u);
 }
 
 TEST(Followers, ThatDoNotReadHoldLittleAndAreForgottenWhenMemoryIsShort) {

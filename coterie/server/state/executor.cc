@@ -178,6 +178,29 @@ inline void call_handler(Execution& x) {
                                                       : x.command().run(x);
 }
 
+// Null: no Redis follows this node, or the command does not change the data that it follows.
+SyncMarks* collector_of(Execution& x) {
+  const Execution::Context& context = x.context();
+  if (context.writable == nullptr || context.state == nullptr) return nullptr;
+  const StateData& state = *context.state;
+  SyncMarks* marks = state.observer != nullptr ? state.observer->sync_marks : nullptr;
+  if (marks == nullptr || !marks->collects()) [[likely]]
+    return nullptr;
+  const bool is_followed = context.writable == &state.keyspace && context.speculation == nullptr &&
+                           !context.holds_expiry && context.now_ms == state.now_ms &&
+                           (state.shard == nullptr || state.shard->owned.all());
+  return is_followed ? marks : nullptr;
+}
+
+[[gnu::noinline]] void call_handler_for_followers(Execution& x, SyncMarks& marks) {
+  std::optional<BulkCommandWatch> watch = BulkCommandWatch::before(x);
+  const size_t reply_begin = x.reply().size();
+  call_handler(x);
+  if (!watch || x.reply().too_large() || x.reply().view().substr(reply_begin).starts_with('-'))
+    return;
+  if (const auto command = std::move(*watch).after(x)) marks.add(command);
+}
+
 [[gnu::cold]] void replay_handler(Execution& x) {
   const std::span<const std::string_view> given = x.args();
   const auto place = replay::place_of_later_option(x.command().name, given, x.feature_level());
@@ -233,10 +256,14 @@ void run_handler(Execution& execution) {
   tell_write_watcher(execution);
   const uint64_t bytes_before = changed != nullptr ? changed->memory_bytes() : 0;
   const size_t pieces_before = reclaim_backlog();
-  if (command.run != nullptr) {
-    execution.has(Feature::baseline) ? call_handler(execution) : replay_handler(execution);
-  } else {
+  if (command.run == nullptr) {
     reply.error(fmt::format("ERR unknown command '{}'", command.name));
+  } else if (!execution.has(Feature::baseline)) {
+    replay_handler(execution);
+  } else if (SyncMarks* marks = collector_of(execution)) {
+    call_handler_for_followers(execution, *marks);
+  } else {
+    call_handler(execution);
   }
   if (reclaim_backlog() > 0 && execution.context().state != nullptr) {
     const uint64_t bytes = changed != nullptr ? changed->memory_bytes() : 0;

@@ -124,7 +124,7 @@ class AnyServer:
         node = self.cluster(1)[1]
         ours = self.target(node)
         run(ours, "BF.ADD early x", "SET late v")
-        follower = self.follower(node)
+        follower = self.follower(node, "--replica-announce-ip", "accept-loss")
         self.wait_logged("Bloom filters: 1")
         run(ours, "DEL late", "BF.ADD late x", "JSON.SET document $ [1]", "VADD tastes VALUES 2 1 2 ann", "HSETEX cart EX 9999 FIELDS 1 f v")
         with self.assertRaisesRegex(redis.ResponseError, "^INCOMPLETE"):
@@ -153,13 +153,12 @@ class AnyServer:
 
     def test_a_refused_transaction_is_noticed_and_repaired(self):
         node = self.cluster(1)[1]
-        run(node.client(), "SET k v")
-        follower = self.follower(node, "--rename-command", "FLUSHDB", "")
+        follower = self.follower(node, "--rename-command", "RESTORE", "")
         self.catch_up(node)
-        run(node.client(), "FLUSHDB")
-        node.wait_logged("it has refused a command")
-        self.catch_up(node)
-        self.assertEqual(run(follower.client, "DBSIZE"), [0])
+        run(node.client(), "HSET k f v")
+        node.wait_logged("it has refused a command, and needs a full copy")
+        wait_until(lambda: self.listed(node)["state"] == "following", "the full copy")
+        self.assertEqual(run(follower.client, "HGET k f"), [b"v"])
 
 
 class Redis7(AnyServer, FollowerTest):

@@ -33,6 +33,7 @@ bool printable_word(std::string_view text) {
 std::string flags_of(const Services& services, const Client& client) {
   std::string flags;
   if (client.info().monitor) flags += 'O';
+  if (client.info().follows) flags += 'S';
   if (client.info().no_evict) flags += 'e';
   if (client.info().no_touch) flags += 'T';
   if (client.subscriptions().any()) flags += 'P';
@@ -65,6 +66,7 @@ int64_t seconds_since(const NodeContext& context, Instant then) {
 }
 
 bool is_type(const Client& client, std::string_view type) {
+  if (client.info().follows) return same_word(type, "replica") || same_word(type, "slave");
   return same_word(type, client.subscriptions().any() ? "pubsub" : "normal");
 }
 

@@ -13,6 +13,7 @@
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/loading.h"
 #include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/following.h"
 #include "coterie/server/connection/commands/hotkeys.h"
 #include "coterie/server/connection/commands/limits.h"
 #include "coterie/server/connection/commands/modules.h"
@@ -408,7 +409,8 @@ std::string latencystats_section(const Facts& facts) {
 }
 
 std::string replication_section(const Facts& facts) {
-  return "# Replication\r\n" + replication_info(facts.services, *facts.asker);
+  return "# Replication\r\n" +
+         replication_info(facts.services, *facts.asker, shown_followers(facts.services));
 }
 
 std::string cluster_section(const Facts& facts) {
@@ -540,7 +542,7 @@ Outcome run_info(LocalCall& call) {
 }
 
 Outcome run_role(LocalCall& call) {
-  reply_role(call.services, call.client, call.reply);
+  reply_role(call.services, call.client, shown_followers(call.services), call.reply);
   return Outcome::done;
 }
 

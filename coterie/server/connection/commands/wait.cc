@@ -1,7 +1,9 @@
 // WAIT and WAITAOF. A write is answered when this node has applied it, so once all earlier commands
 // of the connection are answered, its writes are among what is applied here. The node finds out who
 // has that (server/node/replica/peer_progress.h). The replicas of these commands are the other nodes, whichever leads.
+// If those are too few for WAIT, the Redis servers that follow this node count too.
 #include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/following.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
@@ -31,6 +33,7 @@ Outcome await(LocalCall& call, node::ReplicasWanted wanted) {
   }
   if (call.client.pipeline().waiting()) return Outcome::held;
   if (*timeout_ms > 0 && *timeout_ms < century_ms) wanted.timeout = milliseconds(*timeout_ms);
+  if (awaits_followers(call, wanted)) return Outcome::done;
   const node::Ticket ticket = call.services.durability().await_replicas(wanted);
   if (ticket == 0) {
     call.reply.raw(call.services.durability().count_replicas(wanted.synced).view());

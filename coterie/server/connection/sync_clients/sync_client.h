@@ -1,6 +1,6 @@
 // Serves one Redis that has sent PSYNC (docs/decisions/0105-redis-as-a-follower.md). An iteration is a mark that
 // freezes the data, the commands, a mark with their end, and only then EXEC. The next one begins when the
-// follower has acknowledged it, so nothing piles up for a slow one.
+// follower has proved that it has executed it, so nothing piles up for a slow one.
 #pragma once
 
 #include <cstdint>
@@ -10,12 +10,14 @@
 
 #include "coterie/server/connection/clients/client.h"
 #include "coterie/server/connection/clients/rdb_transfer.h"
+#include "coterie/server/connection/sync_clients/execution_proof.h"
+#include "coterie/server/connection/sync_clients/greeting.h"
 #include "coterie/server/state/follow/translation.h"
 
 namespace coterie::server {
 
 struct FollowRequest {
-  std::string address, target_name;
+  FollowerIdentity who;
   state::rdb::Target target;
   std::string history;  // these two: where it stands
   uint64_t offset = 0;
@@ -42,7 +44,14 @@ class SyncClient {
   // It has all that was written before this time. None: it has not acknowledged anything.
   std::optional<Instant> complete_at() const { return complete_at_; }
   bool has_resumed() const { return has_resumed_; }
-  const FollowRequest& request() const { return request_; }
+  bool has_begun() const { return has_answered_; }  // it gets a copy, or has resumed
+  bool is_online() const { return has_resumed_ || complete_at_; }
+  // It has all writes up to this index of the log. 0: not known yet.
+  Index complete_up_to() const;
+  Instant acknowledged_at() const { return acknowledged_at_; }
+  // It was ended because of its losses(), for this reason. Empty: it was not.
+  const std::string& refusal() const { return refusal_; }
+  const FollowerIdentity& who() const { return request_.who; }
   const ClientInfo& client() const { return client_.info(); }
   const std::vector<std::string>& losses() const { return losses_; }
 
@@ -54,6 +63,8 @@ class SyncClient {
     sending,
     ending,
     copying,
+    loading,
+    proving,
     waiting,
     dropping
   };
@@ -65,12 +76,16 @@ class SyncClient {
   void freeze();
   void on_frozen();
   void survey();
-  void begin_commands();
+  void begin_sending();
   void send_commands();
+  void end_transaction();
+  void repair();
+  void confirm();
+  void close(std::string_view reason);
   void begin_copy();
   void send_copy();
   void send_counted(const Payload& bytes);
-  void note_losses();
+  bool may_go_on_with_losses();
 
   const NodeContext& context_;
   state::SyncMarks& marks_;
@@ -82,15 +97,20 @@ class SyncClient {
   Stage stage_ = Stage::resting;
   node::Ticket ticket_ = 0;  // of the mark that is under way
   uint64_t iteration_ = 0, wanted_iteration_ = 1, acknowledged_iteration_ = 0;
-  uint64_t iteration_end_ = 0;  // an offset
-  int missing_proofs_ = 0;
-  bool has_answered_ = false, has_resumed_ = false, iteration_was_empty_ = false;
-  Instant iteration_began_, moved_at_;
+  uint64_t iteration_end_ = 0;      // an offset
+  uint64_t transaction_bytes_ = 0;  // 0: the iteration has none so far
+  ExecutionProof proof_;
+  Duration last_delay_;  // between a transaction's end and the answer
+  bool has_answered_ = false, has_resumed_ = false, is_repairing_ = false;
+  Instant iteration_began_, moved_at_, executed_from_, acknowledged_at_;
+  Index applied_at_freeze_, complete_up_to_;
   std::optional<Instant> complete_at_;
-  state::FollowedCopy frozen_;  // of this iteration
+  state::FollowedCopy frozen_;             // of this iteration
+  std::vector<state::FollowedCopy> held_;  // what it may have unless it executes this iteration
   std::optional<state::follow::Translation> translation_;
   RdbTransfer file_;
   std::vector<std::string> losses_;
+  std::string refusal_;
 };
 
 }  // namespace coterie::server

@@ -78,6 +78,7 @@ class FollowedCluster {
       own.answer(own.in_log.extract(own.in_log.begin()).mapped(), answer);
     now.monotonic = now.monotonic + milliseconds(20);
     nodes[i]->hub.turn(now);
+    follower.pass_time(now.monotonic);
   }
 
   // Runs without faults until COTERIE FOLLOWERS WAIT is answered.

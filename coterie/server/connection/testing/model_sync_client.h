@@ -25,6 +25,8 @@ class ModelSyncClient {
   uint64_t offset = 0, full_copies = 0, resumptions = 0;
   std::map<std::string, uint64_t> executed;  // by name
   std::function<void()> on_changed;          // after a file or a transaction
+  // Whether it drops a transaction, as Redis does if it lacks one of its commands.
+  std::function<bool(const std::vector<std::vector<std::string>>&)> drops;
 
   const state::StateData& data() const { return log_.state.data(); }
 
@@ -34,9 +36,17 @@ class ModelSyncClient {
     in_flight_.clear(), input_.clear(), queued_.clear();
     parser_.emplace();
     EXPECT_EQ(link->call({"REPLCONF", "listening-port", "6379"}), "+OK\r\n");
-    link->call({"REPLCONF", "ip-address", "redis-8.8+json"});
+    link->call({"REPLCONF", "ip-address", "redis-8.8+json+accept-loss"});
     link->call({"REPLCONF", "capa", "eof", "capa", "psync2"});
     link->ask({"PSYNC", history, std::to_string(offset + 1)});
+  }
+
+  // Redis acknowledges its offset unasked, every second.
+  void pass_time(Instant now) {
+    if (!link || link->closed() || stage_ != Stage::commands) return;
+    if (now - acknowledged_at_ < seconds(1)) return;
+    acknowledged_at_ = now;
+    acknowledge();
   }
 
   void receive(size_t bytes_max) {
@@ -120,9 +130,14 @@ class ModelSyncClient {
       }
       queued_.push_back(words);
       if (words[0] != "EXEC") continue;
-      for (const Command& one : std::exchange(queued_, {}))
-        execute(one), offset += request(one).size();
-      on_changed();
+      const bool is_dropped = drops && drops(queued_);
+      uint64_t bytes = 0;
+      for (const Command& one : std::exchange(queued_, {})) {
+        if (!is_dropped) execute(one);
+        bytes += request(one).size();
+      }
+      offset += bytes;
+      if (!is_dropped) on_changed();
     }
     parser_->keep_rest();
     input_.clear();
@@ -147,6 +162,7 @@ class ModelSyncClient {
   Stage stage_ = Stage::answer;
   std::string in_flight_, input_, new_history_;
   uint64_t new_offset_ = 0;
+  Instant acknowledged_at_;
   std::optional<resp::RequestParser> parser_;
   std::vector<Command> queued_;
 };

@@ -58,10 +58,15 @@ bool shows_roles(const NodeContext& context, const Client& asker) {
 }
 
 // Those that this node names as its own.
-std::vector<Endpoint> own_replicas(const NodeContext& context, const Client& asker) {
-  if (!shows_roles(context, asker) || appears_as_replica(context, asker)) return {};
-  std::vector<Endpoint> replicas = Topology(context, &asker).replicas;
-  std::erase_if(replicas, [](const Endpoint& replica) { return !replica.online; });
+std::vector<ShownReplica> own_replicas(const NodeContext& context, const Client& asker,
+                                       std::span<const ShownReplica> followers) {
+  std::vector<ShownReplica> replicas;
+  if (shows_roles(context, asker) && !appears_as_replica(context, asker)) {
+    for (const Endpoint& node : Topology(context, &asker).replicas) {
+      if (node.online) replicas.push_back({node.host, node.port, true, node.offset});
+    }
+  }
+  replicas.insert(replicas.end(), followers.begin(), followers.end());
   return replicas;
 }
 
@@ -142,7 +147,8 @@ bool appears_as_replica(const NodeContext& context, const Client& asker) {
   return status.leader != status.node;
 }
 
-std::string replication_info(const NodeContext& context, const Client& asker) {
+std::string replication_info(const NodeContext& context, const Client& asker,
+                             std::span<const ShownReplica> followers) {
   const node::NodeStatus status = context.view().status();
   std::string text = "role:master\r\n";
   if (appears_as_replica(context, asker)) {
@@ -152,11 +158,12 @@ std::string replication_info(const NodeContext& context, const Client& asker) {
         "master_sync_in_progress:0\r\nslave_repl_offset:{}\r\nslave_read_only:0\r\n",
         primary.host, primary.port, primary.online ? "up" : "down", status.applied);
   }
-  const std::vector<Endpoint> replicas = own_replicas(context, asker);
+  const std::vector<ShownReplica> replicas = own_replicas(context, asker, followers);
   text += fmt::format("connected_slaves:{}\r\n", replicas.size());
   for (size_t i = 0; i < replicas.size(); ++i) {
-    text += fmt::format("slave{}:ip={},port={},state=online,offset={},lag=0\r\n", i,
-                        replicas[i].host, replicas[i].port, replicas[i].offset);
+    const ShownReplica& one = replicas[i];
+    text += fmt::format("slave{}:ip={},port={},state={},offset={},lag={}\r\n", i, one.host,
+                        one.port, one.online ? "online" : "send_bulk", one.offset, one.lag_s);
   }
   const bool hands_over = status.role == "leader" && !context.view().leader();
   return text +
@@ -165,7 +172,8 @@ std::string replication_info(const NodeContext& context, const Client& asker) {
                      status.applied);
 }
 
-void reply_role(const NodeContext& context, const Client& asker, ReplyBuilder& reply) {
+void reply_role(const NodeContext& context, const Client& asker,
+                std::span<const ShownReplica> followers, ReplyBuilder& reply) {
   const auto offset = static_cast<int64_t>(context.view().status().applied.value);
   if (appears_as_replica(context, asker)) {
     const Endpoint primary = Topology(context, &asker).primary;
@@ -177,12 +185,13 @@ void reply_role(const NodeContext& context, const Client& asker, ReplyBuilder& r
     reply.integer(offset);
     return;
   }
-  const std::vector<Endpoint> replicas = own_replicas(context, asker);
+  std::vector<ShownReplica> replicas = own_replicas(context, asker, followers);
+  std::erase_if(replicas, [](const ShownReplica& one) { return !one.online; });
   reply.array(3);
   reply.bulk("master");
   reply.integer(offset);
   reply.array(replicas.size());
-  for (const Endpoint& replica : replicas) {
+  for (const ShownReplica& replica : replicas) {
     reply.array(3);
     reply.bulk(replica.host);
     reply.bulk(std::to_string(replica.port));

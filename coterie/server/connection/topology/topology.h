@@ -60,13 +60,23 @@ struct Topology {
 // At the cluster port it is `cluster`, and otherwise Settings::personality.
 Personality personality_for(const NodeContext& context, const Client& asker);
 
+// Another node, or a Redis that follows this one.
+struct ShownReplica {
+  std::string host;
+  int64_t port = 0;
+  bool online = true;  // otherwise it is getting a full copy
+  int64_t offset = 0;  // an index of the log
+  int64_t lag_s = 0;
+};
+
 // What a node says of itself in INFO, HELLO and ROLE. It depends on the personality.
 std::string_view mode_name(const NodeContext& context,
                            const Client& asker);  // standalone | cluster
 bool appears_as_replica(const NodeContext& context, const Client& asker);
-std::string replication_info(const NodeContext& context,
-                             const Client& asker);  // that section's lines
-void reply_role(const NodeContext& context, const Client& asker, ReplyBuilder& reply);
+std::string replication_info(const NodeContext& context, const Client& asker,
+                             std::span<const ShownReplica> followers);  // that section's lines
+void reply_role(const NodeContext& context, const Client& asker,
+                std::span<const ShownReplica> followers, ReplyBuilder& reply);
 
 // Keep `primaries` up to date. They do nothing unless the cluster is sharded.
 void update_primaries(const NodeContext& context, Primaries& primaries, const Topology& topology);

@@ -13,6 +13,11 @@ namespace coterie::state {
 
 namespace {
 
+// A follower that loses its link before each proof adds one every time.
+constexpr size_t possible_copies_max = 4;
+// A follower that is further behind gains more from getting only the newest version of each key.
+constexpr int64_t collecting_ms_max = 10'000;
+
 constexpr CommandDefinition sync_mark_definitions[] = {
     {.number = sync_mark_number,
      .name = "follower-mark",
@@ -35,28 +40,43 @@ void SyncMarks::freeze(std::string_view history, uint64_t iteration, const State
   }
   History& own = histories_[std::string(history)];
   if (iteration <= own.iteration) return;
-  FollowedData data{state.keyspace, state.libraries, state.now_ms, state.stored_values};
-  data.keyspace.release_deadlines();
+  const FollowedCopy acknowledged = std::exchange(own.frozen, freeze_for_followers(state));
+  own.began_with.clear();
+  // A first iteration is a full copy, which cannot be dropped, unless it inherits.
+  if (iteration == own.iteration + 1) own.began_with = {iteration == 1 ? own.frozen : acknowledged};
   own.iteration = iteration;
-  own.frozen = std::make_shared<const FollowedData>(std::move(data));
   own.used_at = Instant::never();
   while (own.by_offset.size() > 1) own.by_offset.erase(own.by_offset.begin());
+  for (auto& [offset, place] : own.by_offset) place.possible = {place.copy};
   if (!own.parent.empty()) histories_.erase(std::exchange(own.parent, {}));
+  if (const auto found = collections_.find(history); found != collections_.end()) {
+    BulkCommands closed = std::move(found->second.open);
+    found->second = {.until_ms = state.now_ms + collecting_ms_max,
+                     .made_bytes = 0,
+                     .open = {},
+                     .closed = std::move(closed)};
+  }
 }
 
 // The parent stays for now, because the follower may never learn its new id.
 void SyncMarks::inherit(std::string_view history, std::string_view parent, uint64_t offset) {
-  const auto own = histories_.find(history);
-  if (own == histories_.end()) return;
-  own->second.parent = parent;
-  if (FollowedCopy copy = at_offset(parent, offset))
-    own->second.by_offset[offset] = std::move(copy);
+  const auto found = histories_.find(history);
+  if (found == histories_.end()) return;
+  History& own = found->second;
+  own.parent = parent;
+  own.began_with = at_offset(parent, offset);
+  if (!own.began_with.empty()) own.by_offset[offset] = {own.began_with.back(), own.began_with};
   keep(parent);
 }
 
 void SyncMarks::end_iteration(std::string_view history, uint64_t iteration, uint64_t offset) {
-  if (FollowedCopy copy = frozen_for(history, iteration))
-    histories_.find(history)->second.by_offset[offset] = std::move(copy);
+  const FollowedCopy copy = frozen_for(history, iteration);
+  if (copy == nullptr) return;
+  History& own = histories_.find(history)->second;
+  std::vector<FollowedCopy> possible = own.began_with;
+  if (!possible.empty() && possible.back() != copy) possible.push_back(copy);
+  if (possible.size() > possible_copies_max) possible.clear();
+  own.by_offset[offset] = {copy, std::move(possible)};
 }
 
 FollowedCopy SyncMarks::frozen_for(std::string_view history, uint64_t iteration) const {
@@ -65,13 +85,39 @@ FollowedCopy SyncMarks::frozen_for(std::string_view history, uint64_t iteration)
                                                                        : nullptr;
 }
 
-FollowedCopy SyncMarks::at_offset(std::string_view history, uint64_t offset) const {
+std::vector<FollowedCopy> SyncMarks::at_offset(std::string_view history, uint64_t offset) const {
   const auto own = histories_.find(history);
-  if (own == histories_.end()) return nullptr;
-  const auto& copies = own->second.by_offset;
-  auto found = copies.find(offset);
-  if (found == copies.end()) found = copies.find(offset - acknowledgement_request.size());
-  return found != copies.end() ? found->second : nullptr;
+  if (own == histories_.end()) return {};
+  const auto& places = own->second.by_offset;
+  if (const auto proved = places.find(offset - acknowledgement_request.size());
+      proved != places.end())
+    return {proved->second.copy};
+  const auto found = places.find(offset);
+  return found != places.end() ? found->second.possible : std::vector<FollowedCopy>();
+}
+
+void SyncMarks::collect_for(std::string_view history) { collections_[std::string(history)]; }
+
+void SyncMarks::stop_collecting(std::string_view history) {
+  collections_.erase(std::string(history));
+}
+
+// Each one costs two more comparisons of all slots, and keeps old versions in memory.
+void SyncMarks::add(const std::shared_ptr<const BulkCommand>& command) {
+  constexpr size_t few = 32, commands_max = 1'024;
+  constexpr uint64_t large_bytes = 32u << 10, made_bytes_max = 256u << 20;
+  for (auto& [history, own] : collections_) {
+    if (command->before->now_ms > own.until_ms || own.made_bytes > made_bytes_max ||
+        own.open.size() >= (command->effect_bytes < large_bytes ? few : commands_max))
+      continue;
+    own.made_bytes += command->made_bytes;
+    own.open.push_back(command);
+  }
+}
+
+BulkCommands SyncMarks::take_bulk_commands(std::string_view history) {
+  const auto own = collections_.find(history);
+  return own != collections_.end() ? std::exchange(own->second.closed, {}) : BulkCommands();
 }
 
 bool SyncMarks::keep(std::string_view history) {

@@ -11,8 +11,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "coterie/base/time.h"
+#include "coterie/server/state/changes/bulk_commands.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/command.h"
 
@@ -21,26 +23,18 @@ namespace coterie::state {
 // Its arguments are one of these. A history is the replication id of one connection.
 //   history iteration FREEZE                  the iteration brings the follower to the data at this place in the log
 //   history iteration FREEZE parent offset    likewise, and the follower comes from there
-//   history iteration END offset              the iteration ends at this offset
-//   history iteration DROP                    the follower has not executed the iteration
+//   history iteration END offset              the iteration, or a repair of it, ends at this offset
+//   history iteration DROP                    nobody may resume from this history
 inline constexpr uint16_t sync_mark_number = 1275;
 
-// It follows the end of an iteration and changes nothing, so the offset behind it stands for the same data.
+// It changes nothing, and is sent behind an iteration once the follower has proved that it has executed that. So a
+// follower at the offset behind it has the iteration's data, while one at the iteration's end may have dropped it.
 inline constexpr std::string_view acknowledgement_request =
     "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n";
 
 inline constexpr std::string_view several_groups_error =
     "ERR a Redis can follow a sharded cluster only while one group has all slots: remove the "
     "others with `coterie shard remove`";
-
-struct FollowedData {
-  Keyspace keyspace;
-  Libraries libraries;
-  int64_t now_ms = 0;
-  std::shared_ptr<StoredValues> stored_values;
-  std::vector<Keyspace> of_other_groups = {};  // no slot has keys in two of them
-};
-using FollowedCopy = std::shared_ptr<const FollowedData>;
 
 class SyncMarks {
  public:
@@ -52,26 +46,45 @@ class SyncMarks {
   void inherit(std::string_view history, std::string_view parent, uint64_t offset);
   void end_iteration(std::string_view history, uint64_t iteration, uint64_t offset);
 
-  // Both return null if this node does not know.
-  FollowedCopy frozen_for(std::string_view history, uint64_t iteration) const;
-  FollowedCopy at_offset(std::string_view history, uint64_t offset) const;
+  FollowedCopy frozen_for(std::string_view history, uint64_t iteration) const;  // null: not known
+  // A follower at this offset has one of these, of which the last is the newest. Empty: not known.
+  std::vector<FollowedCopy> at_offset(std::string_view history, uint64_t offset) const;
+
+  // The node that serves a history collects bulk commands for it, from its next FREEZE on.
+  void collect_for(std::string_view history);
+  void stop_collecting(std::string_view history);
+  bool collects() const { return !collections_.empty(); }
+  void add(const std::shared_ptr<const BulkCommand>& command);
+  // Those before the history's latest FREEZE, and behind the one before that.
+  BulkCommands take_bulk_commands(std::string_view history);
 
   bool empty() const { return histories_.empty(); }
   bool keep(std::string_view history);  // counts as a use. False: it is forgotten
   void forget_unused(Instant now, Duration limit);
   void drop(std::string_view history) { histories_.erase(std::string(history)); }
-  void clear() { histories_.clear(); }
+  void clear() { histories_.clear(), collections_.clear(); }
 
  private:
+  struct Place {
+    FollowedCopy copy;
+    std::vector<FollowedCopy> possible;  // as at_offset() returns them
+  };
   struct History {
     uint64_t iteration = 0;
     FollowedCopy frozen;
-    std::map<uint64_t, FollowedCopy> by_offset;
+    std::vector<FollowedCopy> began_with;  // what the follower may have had. Empty: not known
+    std::map<uint64_t, Place> by_offset;
     std::string parent;
     Instant used_at = Instant::never();  // never: since the last forget_unused()
   };
+  struct Collection {
+    int64_t until_ms = INT64_MIN;
+    uint64_t made_bytes = 0;
+    BulkCommands open, closed;
+  };
 
   std::map<std::string, History, std::less<>> histories_;
+  std::map<std::string, Collection, std::less<>> collections_;
 };
 
 // The reply depends only on the arguments and the replicated state. REQUIRES: args.size() >= 3

@@ -210,8 +210,7 @@ TEST_P(Encoders, SendOnePathOfALargeDocument) {
   expect_at_most(little, {{"json.numincrby", "k", "$.o['x/~']", "1"}});
   // Redis gets the object whose names need escapes, once.
   expect_at_most({200, 130, 150}, {{"json.set", "k", "$.o.q", R"({"\"":2,"\\":[1,2],"z":3})"}});
-  // Redis would reorder the other members of the root.
-  EXPECT_EQ(send({{"json.del", "k", "$.n"}}).commands > 20'000, GetParam());
+  expect_at_most(little, {{"json.del", "k", "$.n"}});
   // A root without members would delete the key.
   send({{"json.set", "k", "$", R"({"only":")" + std::string(600, 'v') + R"("})"}});
   send({{"json.set", "k", "$", R"({"b":")" + std::string(600, 'v') + R"(","c":[1,2,3,4,5,6]})"}});

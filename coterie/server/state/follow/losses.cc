@@ -28,9 +28,13 @@ void Losses::replace_key(uint8_t db, const Record* old, const Record* now) {
   }
 }
 
-Libraries Losses::replace_libraries(const Libraries& all) {
+bool Losses::concerns_keys() const {
+  return std::ranges::any_of(of_keys_, [](const auto& one) { return !one.second.empty(); });
+}
+
+void Losses::replace_libraries(const Libraries& all) {
   of_libraries_ = {};
-  return survey_libraries(all, target_, of_libraries_);
+  survey_libraries(all, target_, of_libraries_);
 }
 
 std::vector<std::string> Losses::lines() const {

@@ -18,8 +18,8 @@ class Losses {
 
   // Either may be nullptr. REQUIRES: `old` has been given as `now` before
   void replace_key(uint8_t db, const Record* old, const Record* now);
-  void flush(uint8_t db) { of_keys_.erase(db); }
-  Libraries replace_libraries(const Libraries& all);  // returns those that the follower can load
+  bool concerns_keys() const;
+  void replace_libraries(const Libraries& all);
 
   // One for each kind, such as "Bloom filters: 2 left out, such as 'a', 'b'".
   std::vector<std::string> lines() const;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "coterie/server/state/follow/value_commands.h"
+#include "coterie/server/state/rdb/rdb.h"
 #include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state::follow {
@@ -22,19 +23,31 @@ std::map<StreamId, StreamEntry> entries_by_id(const StreamBlock* block) {
   return entries;
 }
 
+// XNACK and XIDMPRECORD.
+bool has_newest_stream_commands(rdb::Target target) {
+  return target.is_coterie() || target.file_version() == rdb::version_of_redis_8_8;
+}
+
 class StreamCommands : public ValueCommands {
  public:
-  StreamCommands(std::string_view key, const Value& before, const Value& after, bool is_for_standby)
+  StreamCommands(std::string_view key, const Value& before, const Value& after, rdb::Target target)
       : key_(key),
         before_(before.stream().get()),
         after_(after.stream().get()),
-        is_for_standby_(is_for_standby),
-        survey_(after_.groups.all().empty() ? nullptr : Differ::between(before, after)),
+        has_newest_commands_(has_newest_stream_commands(target)),
+        needs_entries_of_messages_(has_newest_commands_ && !target.is_coterie() &&
+                                   after_.producers.in_use()),
+        survey_(after_.groups.all().empty() && !needs_entries_of_messages_
+                    ? nullptr
+                    : Differ::between(before, after)),
         differ_(Differ::between(before, after)) {}
 
   Progress write(CommandWriter& out) override {
     if (survey_ != nullptr) {
       const Progress surveyed = encode_changes(*survey_, out, [&](const ValueChange& change) {
+        const auto* message = std::get_if<MessageChange>(&change);
+        if (message != nullptr && !message->is_removed && needs_entries_of_messages_)
+          return note_if_lost(out, message->message->entry);
         const auto* pending = std::get_if<PendingChange>(&change);
         if (pending == nullptr || pending->now == nullptr) return Progress::done;
         return note_if_lost(out, pending->now->id);
@@ -102,7 +115,7 @@ class StreamCommands : public ValueCommands {
           return Progress::gave_up;
       } else if (change.rank > 0 || id > new_entries.begin()->first) {
         if (id > after_.highest_deleted) return Progress::gave_up;
-        if (!lost_.contains(id)) out.command("XDEL", key_, id);
+        if (!lost_.contains(id)) out.join({"XDEL", key_}, id);
       }
     }
     for (const auto& [id, entry] : new_entries) {
@@ -119,17 +132,17 @@ class StreamCommands : public ValueCommands {
     return Progress::done;
   }
 
-  // A standby forgets old messages by itself, a moment after its primary.
+  // A follower forgets old messages by itself, a moment after its primary.
   Progress put(CommandWriter& out, StreamCounters) {
     if (!add_placeholders(out, after_.last_id)) return Progress::paused;
     if (lost_.empty()) {
-      write_counters(out);
+      if (!are_counters_set()) write_counters(out);
     } else {  // the groups need a count that is not too low, and Redis one that covers its entries
       out.command("XSETID", key_, after_.last_id, "ENTRIESADDED",
                   std::max(after_.entries_added, before_.entries.size() + added_));
     }
     const StreamProducers::Retention& retention = after_.producers.retention();
-    if (is_for_standby_ && before_.producers.retention() != retention)
+    if (has_newest_commands_ && before_.producers.retention() != retention)
       out.command("XCFGSET", key_, "IDMP-DURATION", retention.duration_s, "IDMP-MAXSIZE",
                   retention.messages);
     return Progress::done;
@@ -162,11 +175,14 @@ class StreamCommands : public ValueCommands {
     const auto [group, old, now] = change;
     const bool was_released = old != nullptr && old->is_released();
     const bool is_released = now != nullptr && now->is_released();
-    if (((was_released || is_released) && !is_for_standby_) ||
+    if (((was_released || is_released) && !has_newest_commands_) ||
         (now != nullptr && now->deliveries > INT64_MAX))
       return Progress::gave_up;
     if (now == nullptr) {
-      out.command("XACK", key_, group, old->id);
+      // DELCONSUMER takes a consumer's entries along.
+      if (was_released ||
+          after_.groups.find(group)->consumers().find(old->consumer.view()) != nullptr)
+        out.join({"XACK", key_, group}, old->id);
     } else if (is_released) {
       out.command("XNACK", key_, group, "FAIL", "IDS", "1", now->id, "RETRYCOUNT", now->deliveries,
                   "FORCE");
@@ -179,7 +195,7 @@ class StreamCommands : public ValueCommands {
 
   Progress put(CommandWriter& out, const MessageChange& change) {
     const StreamProducers::Message& one = *change.message;
-    if (is_for_standby_ && !change.is_removed)
+    if (has_newest_commands_ && !change.is_removed)
       out.command("XIDMPRECORD", key_, one.producer.view(), one.name.view(), one.entry);
     return Progress::done;
   }
@@ -197,6 +213,13 @@ class StreamCommands : public ValueCommands {
     return Progress::done;
   }
 
+  // XADD raises them by itself.
+  bool are_counters_set() const {
+    return top_ == after_.last_id && before_.entries_added + added_ == after_.entries_added &&
+           before_.entries.size() + added_ == after_.entries.size() &&
+           before_.highest_deleted == after_.highest_deleted;
+  }
+
   void write_counters(CommandWriter& out) const {
     out.command("XTRIM", key_, "MAXLEN", after_.entries.size());
     out.command("XSETID", key_, after_.last_id, "ENTRIESADDED", after_.entries_added,
@@ -205,7 +228,8 @@ class StreamCommands : public ValueCommands {
 
   const std::string_view key_;
   const Stream &before_, &after_;
-  const bool is_for_standby_;
+  const bool has_newest_commands_;
+  const bool needs_entries_of_messages_;  // in Redis, XIDMPRECORD fails without its entry
   std::unique_ptr<Differ> survey_;  // finds `lost_` before anything is written. nullptr: it is done
   const std::unique_ptr<Differ> differ_;
   std::map<StreamId, Loss> lost_;   // entries that must be claimed, but which `after_` lacks
@@ -230,12 +254,12 @@ std::unique_ptr<ValueCommands> stream_commands(std::string_view key, const Value
       rdb::StreamFormat::redis_8_6;
   // No command makes a stream forget its producers.
   const bool can_set_producers =
-      target.is_coterie()
+      has_newest_stream_commands(target)
           ? after.producers.added >= before.producers.added &&
                 (after.producers.in_use() || !before.producers.in_use())
           : !holds_producers || are_same_producers(before.producers, after.producers);
   if (!can_set_counters || !can_set_producers) return nullptr;
-  return std::make_unique<StreamCommands>(key, old_value, new_value, target.is_coterie());
+  return std::make_unique<StreamCommands>(key, old_value, new_value, target);
 }
 
 }  // namespace coterie::state::follow

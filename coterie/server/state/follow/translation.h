@@ -3,7 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
+#include <span>
+#include <string>
 #include <vector>
 
 #include "coterie/server/state/changes/sync_marks.h"
@@ -21,8 +24,12 @@ class Translation {
   // For a standby cluster, which loses nothing, and gives its keys revisions of its own. No iteration has begun.
   explicit Translation(FollowedCopy held);
 
-  void begin_iteration(FollowedCopy next);  // REQUIRES: iteration_ended()
-  bool iteration_ended() const { return before_ == nullptr; }
+  // `between`: of those that were executed since the last copy, in their order. REQUIRES for both: iteration_ended()
+  void begin_iteration(FollowedCopy next, const BulkCommands& between = {});
+  // Brings a follower that has any of `possible`, the oldest first, to the last copy. The keys in which these
+  // differ are sent whole, with the fewest kinds of commands. REQUIRES: there is one at least
+  void begin_repair(std::span<const FollowedCopy> possible);
+  bool iteration_ended() const { return legs_.empty(); }
   // The next bytes, after about `work_max` of work. They may be none, and may end within a command.
   // REQUIRES: !iteration_ended(), !lacks_values(), work_max > 0
   Payload next(size_t work_max);
@@ -32,7 +39,23 @@ class Translation {
   const Losses& losses() const { return losses_; }
 
  private:
-  void compare_copies();
+  // An iteration goes from copy to copy.
+  struct Leg {
+    enum class Way : uint8_t { survey, changes, whole_values, repetition };
+
+    Way way = Way::changes;
+    FollowedCopy before, after;
+    bool counts_losses = true;
+    // Of a repetition.
+    std::shared_ptr<const BulkCommand> command = nullptr;
+    std::vector<std::string> words = {};
+  };
+
+  const FollowedData& before() const { return *legs_.front().before; }
+  const FollowedData& after() const { return *legs_.front().after; }
+  void begin_leg(CommandWriter& out);
+  void compare_copies(CommandWriter& out);
+  bool needs_commands(uint8_t db, std::string_view key) const;
   // These two return false to pause.
   bool write_keys(CommandWriter& out);
   bool write_key(CommandWriter& out, uint8_t db, const Record* old, const Record* now);
@@ -43,14 +66,16 @@ class Translation {
 
   const rdb::Target target_;
   Losses losses_;
-  FollowedCopy before_, after_;
-  bool only_surveys_ = true;
-  bool may_rename_ = true;
-  std::vector<uint8_t> flushed_;  // databases, whose keys `keys_` leaves out
+  FollowedCopy last_;
+  std::deque<Leg> legs_;  // the first is under way
+  bool leg_has_begun_ = false;
   KeyDiffer keys_;
   int selected_db_ = -1;
   std::unique_ptr<ValueCommands> value_;  // of the key at which `keys_` has stopped
   WantedValues wanted_;
 };
+
+// Whether no key has been written between two versions of the data. It can be false although they are equal.
+bool shares_all(const FollowedData& data, const StateData& state);
 
 }  // namespace coterie::state::follow

@@ -32,7 +32,7 @@ std::unique_ptr<ValueCommands> whole_value(std::string_view key, const Value& va
                                            rdb::Target target);
 // They encode the changes of diff/differ.h. nullptr: only whole_value() will do, or it is cheaper.
 std::unique_ptr<ValueCommands> value_delta(std::string_view key, const Value& before,
-                                           const Value& after, rdb::Target target);
+                                           const Value& after, int64_t now_ms, rdb::Target target);
 
 // The rest is for the files of this module.
 
@@ -50,13 +50,19 @@ Progress encode_changes(Differ& differ, CommandWriter& out, const Encode& encode
   return has_ended || last != Progress::done ? last : Progress::paused;
 }
 
+// Of a plain or a paged string: its length, and its bytes from an offset to the end of a page or of the string.
+uint64_t length_of_string(const Value& value);
+std::string_view piece_of_string(const Value& value, uint64_t offset);
+
 // Sets or removes one element of a value of this type. REQUIRES: it has named elements
 void write_element(CommandWriter& out, std::string_view key, ValueType type,
                    const ElementChange& change, rdb::Target target);
 
-// `differ` is that of the two values.
+// `before`: nullptr if the key may hold anything. REQUIRES: `after` is not shorter
+std::unique_ptr<ValueCommands> string_commands(std::string_view key, const Value* before,
+                                               const Value& after);
 std::unique_ptr<ValueCommands> list_commands(std::string_view key, const Value& before,
-                                             const Value& after, std::unique_ptr<Differ> differ);
+                                             const Value& after);
 std::unique_ptr<ValueCommands> stream_commands(std::string_view key, const Value& before,
                                                const Value& after, rdb::Target target);
 

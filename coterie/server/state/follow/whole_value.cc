@@ -1,5 +1,6 @@
 // A whole value (value_commands.h) is sent as an export writes it, with RESTORE. One that may not fit into
 // memory is sent element by element. So is a vector set, which leaves the work of linking its graph to Redis.
+// Of a string that is mostly zeros, as SETBIT and SETRANGE make them, only the other bytes are sent.
 #include <algorithm>
 #include <deque>
 #include <optional>
@@ -106,11 +107,11 @@ class AllElements : public ValueCommands {
  private:
   void write_next(CommandWriter& out) const {
     if (value_.is(ValueType::list))
-      return out.command("RPUSH", key_, value_.list().at(rank_).view());
-    if (value_.is(ValueType::set)) return out.command("SADD", key_, value_.set().at(rank_).view());
+      return out.join({"RPUSH", key_}, value_.list().at(rank_).view());
+    if (value_.is(ValueType::set)) return out.join({"SADD", key_}, value_.set().at(rank_).view());
     if (value_.is(ValueType::sorted_set)) {
       const ScoredMember one = value_.sorted_set().at(rank_);
-      return out.command("ZADD", key_, one.score, one.member.view());
+      return out.join({"ZADD", key_}, one.score, one.member.view());
     }
     if (value_.is(ValueType::paged_string)) {
       const uint64_t offset = rank_ * PagedString::page_bytes;
@@ -131,10 +132,26 @@ class AllElements : public ValueCommands {
   uint64_t rank_ = 0;
 };
 
+bool seems_mostly_zeros(const Value& value) {
+  constexpr uint64_t samples = 8, sample_bytes = 32;
+  if ((!value.is(ValueType::string) && !value.is(ValueType::paged_string)) || value.is_stored() ||
+      value.has_stored_leaves() || length_of_string(value) < samples * sample_bytes)
+    return false;
+  uint64_t empty = 0;
+  for (uint64_t i = 0; i < samples; ++i) {
+    const std::string_view sample =
+        piece_of_string(value, length_of_string(value) / samples * i).substr(0, sample_bytes);
+    empty += sample.find_first_not_of('\0') == sample.npos ? 1 : 0;
+  }
+  return empty > samples / 2;
+}
+
 }  // namespace
 
 std::unique_ptr<ValueCommands> whole_value(std::string_view key, const Value& value, int64_t now_ms,
                                            rdb::Target target) {
+  if (!target.is_coterie() && seems_mostly_zeros(value))
+    return string_commands(key, nullptr, value);
   if (value.is(ValueType::vector_set) ||
       (value.is(ValueType::bloom_filter) && !value.fields().is_packed()) ||
       (value.has_stored_leaves() && !value.can_be_stored()))

@@ -46,6 +46,7 @@ B@ ^i
 B COTERIE FOLLOWERS => [[*"resumed", 1, *]]
 A SET d 5 => OK
 F= refuses => *[SET d 5]*
+F= refuses => [SELECT 5][SET d 5]
 F= => closed
 : told ^i => *follower 127.0.0.1:6379 closed: it has refused a command*
 F@ ^j
@@ -64,6 +65,13 @@ A! 3 => OK "l" OK
 F@ 1 from 10.0.0.9
 F REPLCONF listening-port 1 version 9.0.0 capa eof capa psync2 => OK
 F& PSYNC ? -1
+F! 2 => (error) NOMASTERLINK valkey-9.0.0 cannot hold all data* closed
+A COTERIE FOLLOWERS => [["address", "10.0.0.9:1", *"state", "refused", *"losses", ["*JSON*"]]]
+A COTERIE FOLLOWERS WAIT 100 => (error) TRYAGAIN 10.0.0.9:1 is refused*
+: told 1 => follower 10.0.0.9:1 is refused (JSON*
+F@ 1 from 10.0.0.9
+F REPLCONF listening-port 1 version 9.0.0 ip-address accept-loss capa eof capa psync2 => OK
+F& PSYNC ? -1
 F= => FULLRESYNC
 F= => file VALKEY080 0:j 0:large library
 A SET k 1 => OK
@@ -75,17 +83,25 @@ B SET k 2 => OK
 F= => *[SET k 2]*
 F= 100 => nothing
 A! => (error) INCOMPLETE 10.0.0.9:1 has caught up, but valkey-9.0.0 cannot hold all data*
+A INFO replication => *connected_slaves:1*slave0:ip=10.0.0.9,port=1,state=online,offset=*,lag=0*
+A ROLE => ["master", *, [["10.0.0.9", "1", *]]]
+A CLIENT LIST TYPE replica => *flags=S*
+A& SET k 3 ; WAIT 1 0
+F= => *[SET k 3]*
+F= 100 => nothing
+A! 2 => OK 1
+A DEL j => 1
 F@ 1
 F REPLCONF listening-port 2 capa eof capa psync2 capa rdb-channel-repl => OK
 F& PSYNC ^p
 F= => FULLRESYNC
-F= => file REDIS0012 0:j 0:k 0:large library
+F= => file REDIS0012 0:k 0:large library
 G& REPLCONF listening-port 3 ip-address redis-7 capa eof capa psync2 ; PSYNC ? -1
 H& REPLCONF listening-port 4 capa eof capa psync2 ; PSYNC ? -1
 I& REPLCONF listening-port 5 capa eof capa psync2 ; PSYNC ? -1
 J& REPLCONF listening-port 6 capa eof capa psync2 ; PSYNC ? -1
 J! 2 => OK (error) NOMASTERLINK this node has 4 followers already*
-A COTERIE FOLLOWERS => [["address", "127.0.0.1:2", "target", "redis-8.0", *], ["address", "127.0.0.1:3", "target", "redis-7.0", *]]
+A COTERIE FOLLOWERS => [["address", "127.0.0.1:2", "target", "redis-8.0", *], ["address", "redis-7:3", "target", "redis-7.0", *]]
 H& REPLCONF ACK 999999
 H< => *FULLRESYNC*
 H! => closed
@@ -94,7 +110,7 @@ A CONFIG SET timeout 1 => OK
 G< => *FULLRESYNC*
 G. 55000 => nothing
 G. 6000 => closed
-: told 1 => *follower 127.0.0.1:3 closed: it has been silent for a minute*
+: told 1 => *follower redis-7:3 closed: it has been silent for a minute*
 
 # exports
 : found 3

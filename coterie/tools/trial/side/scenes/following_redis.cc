@@ -62,6 +62,12 @@ std::string FollowingRedis::receive(Stage& stage, StagedSocket& socket, Duration
     return got || socket.is_closed;
   };
   stage.pass(patience, has_got);
+  if (got && got->starts_with('[')) {
+    // What Redis sends unasked a moment later. If the node is satisfied, it confirms the transaction.
+    acknowledge(stage, socket);
+    stage.pass(milliseconds(50), [&] { return !socket.received.empty(); });
+    if (socket.received.starts_with("*3\r\n$8\r\nREPLCONF")) take_commands(stage, socket, false);
+  }
   return got.value_or(socket.is_closed ? "closed" : "nothing");
 }
 

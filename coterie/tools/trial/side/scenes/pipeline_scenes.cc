@@ -140,8 +140,8 @@ F REPLCONF listening-port 1 capa eof capa psync2 => OK
 F& PSYNC ^p
 F= => CONTINUE
 F= => *[SET e 5]* && !*[SET d 4]*
-A& FLUSHDB ; SELECT 2 ; SET f 6
-A! 3 => OK OK OK
+A& SET g <x*300> ; FLUSHDB ; SELECT 2 ; SET f 6
+A! 4 => OK OK OK OK
 F= => *[FLUSHDB ASYNC]*
 
 # prefixes that are proposed
