@@ -53,39 +53,46 @@ struct ExportFlags {
   }
   std::string mistake() const;  // empty: there is none
 
-  std::string to, target, modules = "none";
+  std::string to, users, target, modules = "none";
   uint64_t patience_s = 60;
   bool dry_run = false, force = false, replace = false, plaintext = false;
 };
 
 ExportFlags::ExportFlags(Flags& flags) {
   flags.text("--to", "FILE", to, "the RDB file to write");
+  flags.text("--users", "FILE", users, "the ACL file to write, with the users of the cluster");
   flags.text("--for", "SERVER", target,
              "the server that will load it, such as redis-7.0, redis-8.8, valkey-9.1 or coterie");
   flags.choice("--modules", {"none", "json"}, modules,
                "json: that server has the JSON module. Other modules make no difference");
   flags.on("--dry-run", dry_run, "name what would be left out or changed, and write nothing");
   flags.on("--accept-loss,--force", force,
-           "write the file even if data must be left out or changed");
+           "write the files even if data or users must be left out or changed");
   flags.on("--plaintext", plaintext,
            "write the file, which is not encrypted, although the nodes encrypt their disks");
-  flags.on("--replace", replace, "replace the file if it exists");
+  flags.on("--replace", replace, "replace a file that exists");
   flags.number("--patience", "SECONDS", patience_s,
                "how long to keep trying when the cluster is busy or stops answering");
   flags.epilogue(
-      "The file appears whole or not at all.\n"
+      "Each file appears whole or not at all.\n"
       "Exit codes: 0 exported; 1 data would be left out or changed; 65 the server cannot export; "
       "69 no answer; 73 the file cannot be written; 75 interrupted, run it again; 77 not allowed.");
 }
 
 std::string ExportFlags::mistake() const {
-  if (!state::rdb::Target::parse(full_target())) {
+  const auto server = state::rdb::Target::parse(full_target());
+  if (!server) {
     return fmt::format("--for must name the server that will load the file: {}",
                        state::rdb::Target::names_hint);
   }
-  if (to.empty() && !dry_run) return "--to is needed: the file to write, such as dump.rdb";
-  if (to == "-" || to.find("://") != std::string::npos)
+  if (to.empty() && users.empty() && !dry_run)
+    return "--to is needed: the file to write, such as dump.rdb";
+  if (to == "-" || to.contains("://"))
     return "--to takes neither a pipe nor a URL: name a file, such as dump.rdb";
+  if (users == "-" || users.contains("://") || (!users.empty() && users == to))
+    return "--users takes a file of its own, such as users.acl";
+  if (!users.empty() && (server->is_coterie() || !server->has_functions()))
+    return "--users is for Redis from 7.0 on, and Valkey. Between clusters, use ACL SAVE";
   if (patience_s < 1 || patience_s > 86'400) return "--patience is from 1 to 86400 seconds";
   return "";
 }
@@ -95,11 +102,12 @@ int exit_code_of_export(Fault fault) {
   return fault == Fault::io ? exit_unavailable : exit_code_for(fault);
 }
 
-void print_export_json(const exporter::Report& report, std::string_view result) {
+void print_export_json(const exporter::Report& report, std::string_view result, bool has_users) {
   boost::json::object json{{"result", result},
                            {"keys", report.manifest.keys},
                            {"libraries", report.manifest.libraries},
                            {"bytes", report.bytes}};
+  if (has_users) json["users"] = report.users;
   for (const RemarkHeading& heading : remark_headings) {
     boost::json::array& all = json[heading.json].emplace_array();
     for (const state::rdb::Remark& remark : report.manifest.remarks) {
@@ -112,13 +120,17 @@ void print_export_json(const exporter::Report& report, std::string_view result) 
   std::puts(boost::json::serialize(json).c_str());
 }
 
-void print_export_text(const exporter::Report& report) {
+void print_export_text(const exporter::Report& report, std::string_view result,
+                       const ExportFlags& given) {
   const auto row = [](std::string_view name, const std::string& text) {
     std::puts(fmt::format("{:<11}{}", name, text).c_str());
   };
-  row(report.bytes > 0 ? "exported" : "to export",
-      fmt::format("{} keys, {} function libraries", report.manifest.keys,
-                  report.manifest.libraries));
+  const std::string_view done = result == "exported" ? result : "to export";
+  if (!given.to.empty() || given.users.empty()) {
+    row(done, fmt::format("{} keys, {} function libraries", report.manifest.keys,
+                          report.manifest.libraries));
+  }
+  if (!given.users.empty()) row(done, fmt::format("{} users", report.users));
   for (const RemarkHeading& heading : remark_headings) {
     for (const state::rdb::Remark& remark : report.manifest.remarks) {
       if (remark.kind != heading.kind) continue;
@@ -134,7 +146,7 @@ void print_export_text(const exporter::Report& report) {
 int export_data(Arguments arguments) {
   Flags flags(export_name,
               "Writes the data of a cluster as an RDB file that a given version of Redis or Valkey "
-              "can load, and names what that version cannot take.");
+              "can load, and its users as an ACL file. It names what that version cannot take.");
   ExportFlags given(flags);
   ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   if (const auto code = flags.parse(arguments)) return *code;
@@ -157,7 +169,9 @@ int export_data(Arguments arguments) {
   const Result<exporter::Report> report =
       exporter::export_file({.nodes = *nodes,
                              .target = given.full_target(),
-                             .path = given.dry_run ? "" : given.to,
+                             .path = given.to,
+                             .users_path = given.users,
+                             .only_reports = given.dry_run,
                              .replace = given.replace,
                              .force = given.force,
                              .may_be_plaintext = given.plaintext,
@@ -169,9 +183,9 @@ int export_data(Arguments arguments) {
   const bool is_refused = report->manifest.has_losses() && !given.force;
   const std::string_view result = is_refused ? "refused" : given.dry_run ? "possible" : "exported";
   if (cluster.json()) {
-    print_export_json(*report, result);
+    print_export_json(*report, result, !given.users.empty());
   } else {
-    print_export_text(*report);
+    print_export_text(*report, result, given);
   }
   if (!is_refused) return exit_done;
   std::fflush(stdout);

@@ -10,6 +10,7 @@
 
 #include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
+#include "coterie/operate/export/users.h"
 #include "coterie/operate/failover/attempts.h"
 #include "coterie/operate/import/connection.h"
 #include "coterie/os/files.h"
@@ -31,14 +32,27 @@ Result<void> check_written(int error, const std::string& path) {
                           readable(path), std::generic_category().message(error)));
 }
 
-Result<void> check_place(const Options& options) {
+Result<void> check_place(const std::string& path, bool replace) {
   std::error_code ignored;  // writing will tell
-  const auto found = std::filesystem::symlink_status(options.path, ignored);
-  if (!exists(found) || (is_regular_file(found) && options.replace)) return {};
+  const auto found = std::filesystem::symlink_status(path, ignored);
+  if (!exists(found) || (is_regular_file(found) && replace)) return {};
   return fail(Fault::no_space,
-              readable(options.path) + (is_regular_file(found)
-                                            ? " exists: choose another name, or add --replace"
-                                            : " is not an ordinary file: name the file to write"));
+              readable(path) + (is_regular_file(found)
+                                    ? " exists: choose another name, or add --replace"
+                                    : " is not an ordinary file: name the file to write"));
+}
+
+Result<void> check_places(const Options& options) {
+  for (const std::string& path : {options.path, options.users_path}) {
+    if (!path.empty() && !options.only_reports) COTERIE_CHECK(check_place(path, options.replace));
+  }
+  return {};
+}
+
+Result<void> commit_draft(std::optional<os::DraftFile>& draft, const std::string& path) {
+  if (!draft) return {};
+  COTERIE_CHECK(check_written(draft->commit(path), path));
+  return check_written(os::sync_folder(std::filesystem::path(path).parent_path()), path);
 }
 
 // One attempt at one node. Fault::io: another one may succeed.
@@ -48,21 +62,48 @@ class Download {
       : options_(options), node_(std::move(node)) {}
 
   Result<Report> run() {
-    std::optional<os::DraftFile> draft;
-    if (!options_.path.empty())
-      COTERIE_CHECK(check_written(draft.emplace(options_.path + ".part-").error(), options_.path));
-    COTERIE_TRY(mark, request());
+    std::optional<os::DraftFile> draft, users_draft;
+    COTERIE_CHECK(begin_draft(draft, options_.path));
+    COTERIE_CHECK(begin_draft(users_draft, options_.users_path));
+    Result<ClusterUsers> users = ClusterUsers();
+    if (!options_.users_path.empty()) users = fetch_users(node_);
+    if (!users) return std::unexpected(users.error());
+    COTERIE_TRY(mark, request(draft.has_value()));
     COTERIE_TRY(manifest, read_manifest());
-    if (!draft || (manifest.has_losses() && !options_.force)) return Report{manifest};
-    COTERIE_TRY(bytes, copy_until(mark, *draft));
-    COTERIE_CHECK(check_place(options_));
-    COTERIE_CHECK(check_written(draft->commit(options_.path), options_.path));
-    const std::string folder = std::filesystem::path(options_.path).parent_path();
-    COTERIE_CHECK(check_written(os::sync_folder(folder), options_.path));
-    return Report{manifest, bytes};
+    Report report{std::move(manifest), 0, users->by_name.size()};
+    const std::string acl_file =
+        options_.users_path.empty() ? "" : add_users(*users, report.manifest);
+    if (options_.only_reports || (report.manifest.has_losses() && !options_.force)) return report;
+    if (users_draft)
+      COTERIE_CHECK(check_written(users_draft->append(acl_file), options_.users_path));
+    if (draft) {
+      COTERIE_TRY(bytes, copy_until(mark, *draft));
+      report.bytes = bytes;
+    }
+    COTERIE_CHECK(check_places(options_));
+    // Data without their users would be open to everybody.
+    COTERIE_CHECK(commit_draft(users_draft, options_.users_path));
+    COTERIE_CHECK(commit_draft(draft, options_.path));
+    return report;
   }
 
  private:
+  Result<void> begin_draft(std::optional<os::DraftFile>& draft, const std::string& path) const {
+    if (path.empty() || options_.only_reports) return {};
+    return check_written(draft.emplace(path + ".part-").error(), path);
+  }
+
+  // Returns the ACL file.
+  std::string add_users(const ClusterUsers& users, rdb::Manifest& manifest) const {
+    std::erase_if(manifest.remarks,
+                  [](const rdb::Remark& one) { return one.what == "the file lacks users"; });
+    const auto of_data = static_cast<std::ptrdiff_t>(manifest.remarks.size());
+    std::string file = acl_file_for(users, *rdb::Target::parse(options_.target), manifest);
+    if (options_.path.empty())
+      manifest = {.remarks = {manifest.remarks.begin() + of_data, manifest.remarks.end()}};
+    return file;
+  }
+
   std::unexpected<Error> failure(Fault fault, std::string_view why) const {
     return fail(fault, fmt::format("{}: {}", node_.address(), why));
   }
@@ -109,8 +150,8 @@ class Download {
   }
 
   // Returns the mark that follows the file.
-  Result<std::string> request() {
-    const bool takes_any = options_.may_be_plaintext || options_.path.empty();
+  Result<std::string> request(bool writes_data) {
+    const bool takes_any = options_.may_be_plaintext || !writes_data;
     COTERIE_TRY(agreed,
                 ask({"REPLCONF", "capa", "eof", "capa", takes_any ? "eof" : "no-encrypted-data",
                      "rdb-only", "1", "rdb-for", options_.target}));
@@ -161,7 +202,7 @@ class Download {
 }  // namespace
 
 Result<Report> export_file(const Options& options) {
-  if (!options.path.empty()) COTERIE_CHECK(check_place(options));
+  COTERIE_CHECK(check_places(options));
   client::Router router({.urls = options.nodes, .seed = client::random_bits()}, client::now());
   std::optional<Result<Report>> outcome;  // one that no further attempt would change
   bool has_connected = false;
