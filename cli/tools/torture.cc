@@ -22,6 +22,7 @@
 #include "cli/common/terminal.h"
 #include "cli/subcommands.h"
 #include "coterie/base/text/date_time.h"
+#include "coterie/client/redis_link.h"
 #include "coterie/os/own_files.h"
 #include "coterie/os/process.h"
 #include "coterie/server/tls/certificate.h"
@@ -345,6 +346,10 @@ int torture_another(const TortureFlags& flags, const LoginFlags& login,
   const auto nodes = login.apply(target->nodes);
   if (!nodes) return refuse(nodes.error().message, exit_code_for_login(nodes.error()));
   target->nodes = *nodes;
+  for (client::RedisUrl& url : target->nodes) {
+    if (target->protocol == torture::Target::Protocol::etcd) break;
+    if (auto link = client::RedisLink::connect(url)) url = client::at_ordinary_port(url, *link);
+  }
   if (const Result<void> prepared = torture::prepare_target(*target, flags.flush); !prepared)
     return refuse(prepared.error().message + login_advice(prepared.error()), exit_unavailable);
   Narration narration(flags.quiet, load.duration);

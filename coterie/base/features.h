@@ -18,7 +18,8 @@ enum class Feature : uint16_t {
   charged_work = 19,      // so does other work behind a command
   exact_search = 19,      // corrections to queries, folding, sorting and scores
   bounded_outboxes = 19,
-  exact_watches = 19,  // EXEC is null only if somebody wrote a watched key
+  claimed_events = 19,  // a group's log says which node announces its keyspace events
+  exact_watches = 19,   // EXEC is null only if somebody wrote a watched key
   cluster_safeguards = 19,
   configured_logins = 19,
   guarded_imports = 19,

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <list>
+#include <utility>
 
 #include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
@@ -29,12 +30,21 @@ void poll_until(std::vector<pollfd>& files, Instant until) {
 bool Dispatcher::Greeting::ask(Connection& connection) {
   const std::lock_guard lock(dispatcher_.mutex_);
   asked_ = dispatcher_.survey_;
+  // Only the status tells which port this is.
+  if (asked_ != Survey::status && !has_left_) return leave_cluster_port(connection);
   connection.send(survey_requests[static_cast<size_t>(*asked_)], 1);
   return false;
 }
 
+// There the client would get MOVED, and a part of the keys. Nodes of 0.5 refuse this, and serve it as before.
+bool Dispatcher::Greeting::leave_cluster_port(Connection& connection) {
+  is_leaving_ = has_left_ = true;
+  connection.send("*3\r\n$5\r\nHELLO\r\n$1\r\n2\r\n$12\r\nWHOLECLUSTER\r\n", 1);
+  return false;
+}
+
 Result<bool> Dispatcher::Greeting::advance(Connection& connection) {
-  if (!asked_) return ask(connection);
+  if (!asked_ || std::exchange(is_leaving_, false)) return ask(connection);
   COTERIE_TRY(done, take(connection, connection.take_replies().front()));
   connection.is_identified = done;
   return done;
@@ -52,6 +62,7 @@ Result<bool> Dispatcher::Greeting::take(Connection& connection, const resp::Valu
         Fault::refused,
         "this server is not Coterie. The client needs Coterie's ONCE to repeat writes safely");
   }
+  if (view && view->at_cluster_port && !has_left_) return leave_cluster_port(connection);
   std::unique_lock lock(dispatcher_.mutex_);
   if (!view && asked_ != Survey::ping) {
     dispatcher_.survey_ = asked_ == Survey::status          ? Survey::cluster_nodes

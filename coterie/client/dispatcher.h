@@ -99,11 +99,13 @@ class Dispatcher::Greeting {
  private:
   Result<bool> take(Connection& connection, const resp::Value& reply);
   bool ask(Connection& connection);
+  bool leave_cluster_port(Connection& connection);
 
   Dispatcher& dispatcher_;
   RouteId route_;
   std::optional<Survey> asked_;
   bool is_ready_ = true;
+  bool is_leaving_ = false, has_left_ = false;  // the cluster port
 };
 
 // Waits until one of `files` is ready, or until then, but for a second at most.

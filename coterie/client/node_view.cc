@@ -55,6 +55,7 @@ NodeView view_from(const json::object& object) {
   view.divergence = text(object, "divergence");
   view.zone = text(object, "zone");
   view.draining = flag(object, "draining");
+  view.at_cluster_port = flag(object, "at_cluster_port");
   view.cluster = text(object, "cluster");
   view.peer = text(object, "peer");
   view.connected = flag(object, "connected") || !object.contains("connected");

@@ -34,12 +34,13 @@ struct NodeView {
   bool counts = true;  // toward the majority: false for a node that was added and does not vote
   std::string zone{};  // empty: it has none
   bool draining = false;
-  std::string cluster{};  // its id; empty: the node is in no cluster yet
-  std::string peer{};     // of a member: its address for other nodes
-  bool connected = true;  // of a member: the node that was asked has a link to it
-  std::string shards{};   // the object `shards` of its status, as JSON; empty: it is not sharded
-  bool standby = false;   // of a member: it holds data groups, but has no vote in the control group
-  bool witness = false;   // of a member: it votes, but serves no clients
+  bool at_cluster_port = false;  // it was asked there
+  std::string cluster{};         // its id; empty: the node is in no cluster yet
+  std::string peer{};            // of a member: its address for other nodes
+  bool connected = true;         // of a member: the node that was asked has a link to it
+  std::string shards{};  // the object `shards` of its status, as JSON; empty: it is not sharded
+  bool standby = false;  // of a member: it holds data groups, but has no vote in the control group
+  bool witness = false;  // of a member: it votes, but serves no clients
 };
 
 struct ClusterView {

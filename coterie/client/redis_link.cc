@@ -1,6 +1,7 @@
 // See redis_link.h.
 #include "coterie/client/redis_link.h"
 
+#include <charconv>
 #include <utility>
 #include <vector>
 
@@ -70,6 +71,17 @@ Result<resp::Value> RedisLink::receive(Duration patience) {
   if (done) return std::move(replies.front());
   if (done.error().fault != Fault::timed_out) connection_->stream().close();
   return std::unexpected(done.error());
+}
+
+RedisUrl at_ordinary_port(RedisUrl url, RedisLink& link_to_it) {
+  constexpr std::string_view field = "\ntcp_port:";
+  const Result<resp::Value> info = link_to_it.command({"INFO", "server"});
+  if (!info || !info->text.contains("\nat_cluster_port:1") || !info->text.contains(field))
+    return url;
+  const std::string_view rest =
+      std::string_view(info->text).substr(info->text.find(field) + field.size());
+  std::from_chars(rest.data(), rest.data() + rest.size(), url.port);
+  return url;
 }
 
 }  // namespace coterie::client

@@ -64,4 +64,8 @@ class RedisLink {
   LinkTimeouts timeouts_;
 };
 
+// For a program that sends commands by itself, and follows no MOVED. If `url` names the cluster port of a
+// node, this returns it with the ordinary port. Otherwise, and after any failure, it is returned as it is.
+RedisUrl at_ordinary_port(RedisUrl url, RedisLink& link_to_it);
+
 }  // namespace coterie::client

@@ -23,6 +23,7 @@ _SPARE_KEPT, _SPARE_AFTER = 2, 2.0  # further connections to a node are spare wh
 # A linearizable read, which only a node with a majority answers. An error such as NOPERM will do too.
 _HEALTH_CHECK = b"*1\r\n$6\r\nDBSIZE\r\n"
 # The ways to learn the members, best first. The first needs a permission in @dangerous, and the others tell no zones.
+_WHOLE_CLUSTER = b"*3\r\n$5\r\nHELLO\r\n$1\r\n2\r\n$12\r\nWHOLECLUSTER\r\n"
 _STATUS, _SHARDS = b"*2\r\n$7\r\nCOTERIE\r\n$6\r\nSTATUS\r\n", b"*2\r\n$7\r\nCLUSTER\r\n$6\r\nSHARDS\r\n"
 _NODES = b"*2\r\n$7\r\nCLUSTER\r\n$5\r\nNODES\r\n"
 _EMPTY_TRANSACTION = b"*1\r\n$5\r\nMULTI\r\n*1\r\n$4\r\nEXEC\r\n"
@@ -242,8 +243,17 @@ class Cluster:
         yield from connection.open(self._settings.tls.context() if self._settings.tls else None)
         if refusal := (yield from log_in(connection, self._settings.url_for(node.address))):
             raise self._refusal(node, refusal)
-        while query := self._queries[:1]:
+        has_left = False  # the cluster port, where the client would get MOVED, and a part of the keys
+        while True:
+            query = self._queries[:1]
+            if query != [_STATUS] and not has_left:  # only the status tells which port this is
+                yield from connection.ask(_WHOLE_CLUSTER, 1)
+                has_left = True
+            if not query:
+                return
             answer, = yield from connection.ask(query[0], 1)
+            if isinstance(answer, bytes) and b'"at_cluster_port":true' in answer:
+                yield from connection.ask(_WHOLE_CLUSTER, 1)
             self._learn(node, query[0], answer)
             if query[0] in self._queries:
                 return

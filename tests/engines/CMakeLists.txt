@@ -35,6 +35,10 @@ coterie_python_test(engines.following ${CMAKE_CURRENT_SOURCE_DIR}/test_following
 set_tests_properties(engines.following engines.export PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "${programs}")
 
+coterie_python_test(engines.redis_cluster ${CMAKE_CURRENT_SOURCE_DIR}/test_redis_cluster.py)
+coterie_python_test(engines.redis_cluster_move ${CMAKE_CURRENT_SOURCE_DIR}/test_redis_cluster_move.py)
+set_tests_properties(engines.redis_cluster engines.redis_cluster_move PROPERTIES TIMEOUT 600 ENVIRONMENT "${programs}")
+
 coterie_python_test(engines.s3 ${CMAKE_CURRENT_SOURCE_DIR}/test_s3.py)
 set_tests_properties(engines.s3 PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "${programs};COTERIE_STORE_TEST=$<TARGET_FILE:object_store_test>")

@@ -1,4 +1,4 @@
-"""Cluster clients and tools at the cluster port of a sharded cluster: docs/develop/cluster-and-sentinel.md."""
+"""Cluster clients and tools at the cluster port of a sharded cluster: docs/develop/cluster-port.md."""
 
 import itertools
 import os

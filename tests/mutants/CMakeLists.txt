@@ -49,6 +49,16 @@ if(COTERIE_MUTANTS)
   include(admin_bugs.cmake)
 endif()
 
+# That of the cluster port, which three model nodes find.
+add_executable(announcers_test_with_bugs bug_from_environment.cc ${PROJECT_SOURCE_DIR}/coterie/server/connection/primaries/announcers_test.cc)
+coterie_test_helper(announcers_test_with_bugs)
+get_target_property(libraries connection_test LINK_LIBRARIES)
+target_link_libraries(announcers_test_with_bugs PRIVATE ${libraries})
+if(COTERIE_MUTANTS)
+  add_test(NAME port_bug.events-ignore-claims COMMAND announcers_test_with_bugs --gtest_filter=*ExactlyOne*)
+  set_tests_properties(port_bug.events-ignore-claims PROPERTIES ENVIRONMENT COTERIE_PLANTED_BUG=port-events-ignore-claims PASS_REGULAR_EXPRESSION " 1 FAILED TEST")
+endif()
+
 # Those that the model of a following Redis finds.
 add_executable(follower_tests_with_bugs bug_from_environment.cc ${PROJECT_SOURCE_DIR}/coterie/server/connection/followers_test.cc)
 coterie_test_helper(follower_tests_with_bugs)

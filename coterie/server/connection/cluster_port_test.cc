@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/connection/commands/traits.h"
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/node/messages/shards.h"
@@ -154,6 +155,30 @@ TEST_F(ClusterPort, RedirectsACommandWhoseKeysAreAllAtOneOtherNode) {
     EXPECT_THAT(call(words), Not(HasSubstr("MOVED"))) << words[0];
   EXPECT_TRUE(gateway_.direct);
   EXPECT_THAT(gateway_.shown, ElementsAre(GroupId(2)));
+}
+
+// COMMAND tells clients where to send a command, and how to join the replies.
+TEST(ClusterPortDeclarations, AgreeWithTheTipsForClients) {
+  using enum state::AtClusterPort;
+  for (const state::CommandDefinition* command : commands_and_subcommands()) {
+    const auto has = [&](int tips) { return (command->tips & tips) != 0; };
+    if (!has(state::tip_request_all_nodes | state::tip_request_all_shards)) {
+      // Narrowed, it would silently give a part to a client that asks one node.
+      const bool is_narrowed = command->at_cluster_port == own_share && !is_local(*command);
+      EXPECT_TRUE(!is_narrowed || has(state::tip_request_special)) << command->name;
+    } else if (has(state::tip_response_agg_sum)) {
+      EXPECT_EQ(command->at_cluster_port, own_share) << command->name;
+    } else if (command->kind == state::CommandClass::write) {
+      EXPECT_NE(command->at_cluster_port, whole_cluster) << command->name;
+    }
+  }
+}
+
+TEST_F(ClusterPort, AClientCanAskForTheWholeCluster) {
+  EXPECT_THAT(call({"COTERIE", "STATUS"}), HasSubstr("\"at_cluster_port\":true"));
+  EXPECT_THAT(send({{"HELLO", "2", "WHOLECLUSTER"}, {"GET", "c"}}), Not(HasSubstr("MOVED")));
+  EXPECT_FALSE(gateway_.direct);
+  EXPECT_THAT(send({{"HELLO", "2", "WHOLECLUSTER"}, {"RESET"}, {"GET", "c"}}), HasSubstr("MOVED"));
 }
 
 TEST_F(ClusterPort, ServesAClientThatCouldNotFollow) {

@@ -11,6 +11,7 @@
 #include "coterie/base/test_golden.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/connection/commands/traits.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::server {
@@ -95,6 +96,26 @@ std::string item(const Group& group, std::string_view title) {
                             : fmt::format("- {}: `{}`\n", title, fmt::join(names, "`, `"));
 }
 
+// tests/engines/test_redis_cluster.py reads these lists.
+std::string cluster_port_section() {
+  std::vector<std::string> shares, changes;
+  for (const CommandDefinition* command : commands_and_subcommands()) {
+    if (command->at_cluster_port == state::AtClusterPort::whole_cluster) continue;
+    std::string name = upper_of(command->name);
+    std::ranges::replace(name, '|', ' ');
+    (command->at_cluster_port == state::AtClusterPort::own_share ? shares : changes)
+        .push_back(name);
+  }
+  std::ranges::sort(shares);
+  std::ranges::sort(changes);
+  return fmt::format(
+      "\n## At the cluster port\n\n"
+      "At the [cluster port](../develop/cluster-port.md#what-a-command-means), all commands mean "
+      "the same as at the ordinary port, except these.\n\n"
+      "- This node's share: `{}`\n- A change that may be repeated: `{}`\n",
+      fmt::join(shares, "`, `"), fmt::join(changes, "`, `"));
+}
+
 std::string page() {
   std::string text =
       "# Commands\n\n"
@@ -115,7 +136,7 @@ std::string page() {
          {"Read", "Write", "Write, and may wait", "Connection", "Cluster", "With subcommands"})
       text += item(group, title);
   }
-  return text;
+  return text + cluster_port_section();
 }
 
 TEST(CommandsReference, IsUpToDate) { expect_golden("docs/reference/commands.md", page()); }

@@ -10,6 +10,7 @@
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/commands/cursors.h"
+#include "coterie/server/connection/services/node_share.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/node/messages/shards.h"
@@ -125,6 +126,18 @@ bool reads_with_script(Services& services, Client& client, const CommandDefiniti
   return true;
 }
 
+// The reply depends on the catalog, so the connection's next commands must not have changed that.
+void ask_repeatable_change(Services& services, Client& client, const CommandDefinition& command,
+                           Words args) {
+  FunctionPlan plan{[&share = services.share(), meaning = command.at_cluster_port,
+                     kept = std::vector<std::string>(args.begin(), args.end())](Reply answer) {
+    return share.reply_to_change(meaning, kept, std::move(answer));
+  }};
+  client.pipeline().ask_log(command, client.info().db, args,
+                            std::make_unique<ReplyPlan>(std::move(plan)));
+  client.pipeline().hold_what_follows();
+}
+
 Outcome dispatch_write(Services& services, Client& client, const CommandDefinition& command,
                        Words args, bool may_wait) {
   Pipeline& pipeline = client.pipeline();
@@ -133,6 +146,11 @@ Outcome dispatch_write(Services& services, Client& client, const CommandDefiniti
   services.prefix_finder().note(command, args, services.now().monotonic);
   if (may_wait) {
     pipeline.block_in_log(command, args);
+    return Outcome::done;
+  }
+  if (refuses_repetition(command.at_cluster_port) && services.share().is_shown_to(client.info()))
+      [[unlikely]] {
+    ask_repeatable_change(services, client, command, args);
     return Outcome::done;
   }
   pipeline.ask_log(command, client.info().db, args);

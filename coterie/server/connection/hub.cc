@@ -14,9 +14,11 @@
 #include "coterie/server/connection/pubsub/pubsub.h"
 #include "coterie/server/connection/pubsub/redirects.h"
 #include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/node_share.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/sync_clients/sync_clients.h"
 #include "coterie/server/connection/topology/drain.h"
+#include "coterie/server/state/commands/publish.h"
 
 namespace coterie::server {
 
@@ -82,7 +84,7 @@ void Hub::turn(Now now) {
   tend_export(*this);
   followers().turn();
   failovers().turn();
-  if (settings().has_cluster_port) update_primaries_if_due(*this, primaries());
+  share().turn();
   drain().turn();
   logins().turn();
   scheduler().resume_held();
@@ -140,8 +142,24 @@ void Hub::on_shard_published(const Payload& channel, const Payload& message) {
   pubsub().deliver(channel.view(), message.view(), Audience::shard);
 }
 
+void Hub::on_group_message(GroupId group, const Payload& channel, const Payload& message,
+                           bool is_for_shard_channel) {
+  if (is_for_shard_channel && channel.view() == state::event_claims_channel)
+    return share().announcers().take_claim(group, message.view());
+  if (is_for_shard_channel) return on_shard_published(channel, message);
+  const bool is_for_all = !is_event_channel(channel.view()) || share().announces_events_of(group);
+  logins().follow_users();
+  pubsub().deliver(channel.view(), message.view(),
+                   is_for_all ? Audience::all : Audience::ordinary_port);
+}
+
+void Hub::on_removed_keys(GroupId group, const node::RemovedKeys& removed) {
+  share().count(group, removed);
+}
+
 // As in Redis, the end of its connection is how a listener learns that it has missed something.
 void Hub::on_gap(node::Gap gap) {
+  if (gap == node::Gap::commands_and_messages) share().announcers().forget_claims();
   size_t closed = 0;
   for (const auto& [id, client] : clients().all()) {
     const bool subscribes =

@@ -50,6 +50,9 @@ class Hub final : public node::ClientSink, public Services {
   void on_reply(node::Ticket ticket, Reply reply) override;
   void on_replies(std::span<std::pair<node::Ticket, node::Response>> replies) override;
   void on_published(const Payload& channel, const Payload& message) override;
+  void on_group_message(GroupId group, const Payload& channel, const Payload& message,
+                        bool is_for_shard_channel) override;
+  void on_removed_keys(GroupId group, const node::RemovedKeys& removed) override;
   void on_gap(node::Gap gap) override;
   state::Activity* key_activity() override { return &activity(); }
   bool tracks_keys(node::Ticket ticket) override;

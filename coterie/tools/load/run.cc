@@ -67,20 +67,20 @@ Result<Tally> run_at(const Endpoint& endpoint, const Plan& plan, const std::atom
 
 // Asked once, because a server slows down an address from which many logins fail. If the server
 // cannot be reached, the workers say so.
-Plan with_accepted_login(Plan plan) {
+Plan with_accepted_url(Plan plan) {
   client::RedisUrl& url = plan.target.url;
-  if (url.login().empty()) return plan;
-  const auto link =
-      client::RedisLink::connect(url, {.connect = plan.patience, .reply = plan.patience});
+  if (plan.target.protocol == Target::Protocol::etcd) return plan;
+  auto link = client::RedisLink::connect(url, {.connect = plan.patience, .reply = plan.patience});
   if (link && link->user_was_ignored()) url.user.clear();
   if (link && link->password_was_ignored()) url.password = url.password_file = "";
+  if (link) url = client::at_ordinary_port(url, *link);
   return plan;
 }
 
 }  // namespace
 
 Result<Tally> run(const Plan& given, const std::atomic<bool>& stop, const OnProgress& on_progress) {
-  const Plan plan = with_accepted_login(given);
+  const Plan plan = with_accepted_url(given);
   const client::RedisUrl& url = plan.target.url;
   Endpoint endpoint{.host = url.host};
   if (url.is_unix()) {

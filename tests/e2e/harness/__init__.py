@@ -9,6 +9,7 @@ ends, by pid, also when it fails; on failure the nodes' logs are shown. docs/int
 from .case import ClusterTest, long_test, usual_elections
 from .certificates import Authority, Identity, new_key_file, openssl, serve_tls, use_tls
 from .cluster import Cluster
+from .cluster_ports import open_cluster_ports, primaries_at, routed, start_redis_cluster, wait_for_primaries
 from .etcd_cluster import EtcdCluster
 from .forwarder import Forwarder, ReplyDroppingProxy, forward_peers
 from .node import Node, resident_bytes

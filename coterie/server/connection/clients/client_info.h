@@ -47,6 +47,7 @@ struct ClientInfo {
   bool input_after_refresh = false;  // bytes have arrived since its refresh began
   bool has_acted = false;            // it has sent a command that needs a login, and no RESET since
   bool stale_reads = false;          // READONLY
+  bool took_for_replica = false;     // it has sent that while this node followed another
   bool uses_data = false;            // it has sent a command that is not local
   bool direct = false;               // it has come in by the cluster port; see topology.h
   enum class Order : uint8_t {
@@ -81,6 +82,11 @@ struct ClientInfo {
   // In a sharded cluster, its commands keep their order only within each group.
   bool has_order_per_group() const {
     return order == Order::of_user ? direct || user_has_order_per_group : order == Order::per_group;
+  }
+  // It acts as a Cluster client at a replica of the ordinary port. Such a client adds up the subscribers
+  // of all nodes, and the primary's reply has them all.
+  bool counts_at_primary() const {
+    return !direct && stale_reads && took_for_replica && bounded_reads == nullptr;
   }
   // The reply to the current command is dropped.
   bool silent() const { return replies == Replies::off || replies == Replies::skip_this; }

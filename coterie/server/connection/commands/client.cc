@@ -448,6 +448,7 @@ constexpr CommandDefinition client_subcommands[] = {
      .arity = -2,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
      .tips = tip_nondeterministic_output,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .audit = state::Audit::never,
      .summary = "The connections of all nodes.",
      .arguments = "[TYPE (normal|pubsub) | ID <id> [<id> ...]]",

@@ -77,6 +77,7 @@ Outcome run_reset(LocalCall& call) {
   info.protocol = resp::Protocol::resp2;
   info.name.clear();
   info.stale_reads = false;
+  info.direct = client.socket().cluster_port;
   info.reads_import = false;
   info.no_evict = false;
   info.no_touch = false;
@@ -106,7 +107,7 @@ Outcome run_auth(LocalCall& call) {
 }
 
 struct HelloRequest {
-  bool has_credentials = false, has_name = false;
+  bool has_credentials = false, has_name = false, wants_whole_cluster = false;
   std::string_view user, password, name;
 };
 
@@ -123,6 +124,9 @@ std::string parse_hello(Words words, HelloRequest& request) {
       request.has_name = true;
       request.name = words[i + 1];
       i += 2;
+    } else if (same_word(words[i], "wholecluster")) {
+      request.wants_whole_cluster = true;
+      ++i;
     } else {
       return fmt::format("ERR Syntax error in HELLO option '{}'", words[i]);
     }
@@ -165,6 +169,9 @@ Outcome run_hello(LocalCall& call) {
     return call.refuse(error);
   if (const std::string error = client_name_error(call.services, request.name); !error.empty())
     return call.refuse(error);
+  // Earlier reads that have not been sent yet would change their meaning.
+  if (request.wants_whole_cluster && !call.in_transaction && call.client.pipeline().waiting())
+    return Outcome::held;
   if (request.has_credentials) {
     const Progress login =
         call.services.logins().authenticate(call, request.user, request.password);
@@ -176,6 +183,7 @@ Outcome run_hello(LocalCall& call) {
     return call.refuse(hello_needs_auth_error);
   }
   if (request.has_name) info.name = request.name;
+  if (request.wants_whole_cluster) info.direct = false;
   info.protocol = protocol;
   reply_hello(call);
   return Outcome::done;
@@ -213,6 +221,8 @@ Outcome run_select(LocalCall& call) {
 Outcome run_readonly(LocalCall& call) {
   call.services.bounded_reads().forget(call.client);
   call.client.info().stale_reads = true;
+  const NodeId leader = call.services.view().leader();
+  call.client.info().took_for_replica = leader && leader != call.services.node();
   return call.ok();
 }
 
@@ -290,7 +300,7 @@ constexpr CommandDefinition connection_definitions[] = {
               flag_also_of_sentinel,
      .family = state::Family::connection,
      .summary = "Chooses the version of the protocol.",
-     .arguments = "[protover [AUTH username password] [SETNAME clientname]]",
+     .arguments = "[protover [AUTH username password] [SETNAME clientname] [WHOLECLUSTER]]",
      .local = &local_hello},
     {.number = 1006,
      .name = "select",

@@ -39,7 +39,7 @@ Outcome run_coterie_status(LocalCall& call) {
     status.group_digests = view.group_digests();
   }
   call.reply.bulk(status_json(status, call.services.administration().shards(),
-                              call.services.settings().protections));
+                              call.services.settings().protections, call.client.info().direct));
   return Outcome::done;
 }
 

@@ -20,6 +20,7 @@
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/connection/commands/zones.h"
 #include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/node_share.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/node/messages/memory_plan.h"
@@ -89,6 +90,7 @@ std::string server_section(const Facts& facts) {
   out.add("process_id", facts.status.process_id);
   out.add("run_id", facts.status.replica);
   out.add("tcp_port", port_of(services.settings().listen));
+  if (facts.asker->info().direct) out.add("at_cluster_port", 1);
   out.add("server_time_usec", services.now().wall.ms * 1'000);
   out.add("uptime_in_seconds", uptime);
   out.add("uptime_in_days", uptime / 86'400);
@@ -303,6 +305,10 @@ std::string stats_section(const Facts& facts) {
   Services& services = facts.services;
   const Counters& counters = services.counters();
   const auto& keys = services.activity().counters;
+  const node::RemovedKeys removed =
+      services.share().is_shown_to(facts.asker->info())
+          ? services.share().removed_keys()
+          : node::RemovedKeys{keys.expired, keys.expired_fields, keys.evicted};
   Fields out("Stats");
   out.add("total_connections_received",
           counters.connections_accepted + counters.connections_rejected);
@@ -314,9 +320,9 @@ std::string stats_section(const Facts& facts) {
   out.fraction("instantaneous_input_kbps", services.traffic().per_second().input_bytes / 1'024);
   out.fraction("instantaneous_output_kbps", services.traffic().per_second().output_bytes / 1'024);
   out.add("rejected_connections", counters.connections_rejected);
-  out.add("expired_subkeys", keys.expired_fields);
-  out.add("expired_keys", keys.expired);
-  out.add("evicted_keys", keys.evicted);
+  out.add("expired_subkeys", removed.expired_fields);
+  out.add("expired_keys", removed.expired);
+  out.add("evicted_keys", removed.evicted);
   out.add("evicted_clients", counters.clients_evicted);
   out.add("tracking_total_keys", facts.services.tracking().keys());
   out.add("tracking_total_items", facts.services.tracking().items());
@@ -418,8 +424,11 @@ std::string cluster_section(const Facts& facts) {
 
 std::string keyspace_section(const Facts& facts) {
   std::string text = "# Keyspace\r\n";
-  for (size_t db = 0; db < facts.status.databases.size(); ++db) {
-    const node::NodeStatus::Database& one = facts.status.databases[db];
+  const NodeShare& share = facts.services.share();
+  const auto databases =
+      share.is_shown_to(facts.asker->info()) ? share.databases() : facts.status.databases;
+  for (size_t db = 0; db < databases.size(); ++db) {
+    const node::NodeStatus::Database& one = databases[db];
     if (one.keys == 0) continue;
     text += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", db, one.keys, one.expiring);
   }
@@ -553,6 +562,7 @@ constexpr CommandDefinition info_definitions[] = {
      .family = state::Family::server,
      .categories = acl_dangerous,
      .tips = tip_nondeterministic_output | tip_request_all_shards | tip_response_special,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .summary = "About this node, the cluster and its keys.",
      .arguments = "[section [section ...]]",
      .local = &runs<run_info, local_observes>},
@@ -569,27 +579,6 @@ constexpr CommandDefinition info_definitions[] = {
 };
 
 }  // namespace
-
-std::string human_bytes(uint64_t bytes) {
-  static constexpr const char* units[] = {"B", "K", "M", "G", "T"};
-  auto size = static_cast<double>(bytes);
-  size_t unit = 0;
-  while (size >= 1024 && unit + 1 < std::size(units)) size /= 1024, ++unit;
-  return unit == 0 ? fmt::format("{}B", bytes) : fmt::format("{:.2f}{}", size, units[unit]);
-}
-
-NodeFacts::NodeFacts(Services& of)
-    : services(of), status(of.view().status()), process(of.process().facts()) {
-  if (const node::Shards* all = of.administration().shards()) shards = all->health();
-  for (const auto& [id, client] : services.clients().all()) {
-    clients_bytes += client->total_bytes();
-    largest_input_bytes = std::max<uint64_t>(largest_input_bytes, client->input_bytes());
-    largest_output_bytes = std::max<uint64_t>(largest_output_bytes, client->output_bytes());
-    if (client->subscriptions().any()) ++subscribers;
-    if (!client->watches().empty()) ++watching_clients;
-    if (client->paused()) ++paused_clients;
-  }
-}
 
 std::span<const CommandDefinition> info_commands() { return info_definitions; }
 

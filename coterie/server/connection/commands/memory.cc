@@ -7,6 +7,7 @@
 
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/node_facts.h"
+#include "coterie/server/connection/services/node_share.h"
 #include "coterie/server/connection/services/services.h"
 
 namespace coterie::server {
@@ -20,6 +21,11 @@ Outcome run_memory_stats(LocalCall& call) {
   const NodeFacts facts(call.services);
   const node::NodeStatus& status = facts.status;
   const node::MemoryUse& memory = status.memory;
+  uint64_t keys = status.keys;
+  if (const NodeShare& share = call.services.share(); share.is_shown_to(call.client.info())) {
+    keys = 0;
+    for (const node::NodeStatus::Database& one : share.databases()) keys += one.keys;
+  }
   const std::pair<std::string_view, uint64_t> counts[] = {
       {"peak.allocated", memory.allocated_peak_bytes},
       {"total.allocated", memory.allocated_bytes},
@@ -27,7 +33,7 @@ Outcome run_memory_stats(LocalCall& call) {
       {"replication.backlog", status.log_bytes},
       {"clients.normal", facts.clients_bytes},
       {"overhead.total", facts.overhead_bytes()},
-      {"keys.count", status.keys},
+      {"keys.count", keys},
       {"keys.bytes-per-key", status.keys == 0 ? 0 : facts.grown_bytes() / status.keys},
       {"dataset.bytes", facts.dataset_bytes()},
       {"allocator.allocated", memory.allocated_bytes},
@@ -86,21 +92,25 @@ constexpr CommandDefinition memory_subcommands[] = {
     {.name = "memory|doctor",
      .arity = 2,
      .tips = tip_nondeterministic_output | tip_request_all_shards | tip_response_special,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .summary = "A short report, with advice.",
      .local = &runs<run_memory_doctor, local_observes>},
     {.name = "memory|malloc-stats",
      .arity = 2,
      .tips = tip_nondeterministic_output | tip_request_all_shards | tip_response_special,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .summary = "The allocator's own report.",
      .local = &runs<run_memory_malloc_stats, local_observes>},
     {.name = "memory|purge",
      .arity = 2,
      .tips = tip_request_all_shards | tip_response_all_succeeded,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .summary = "Return unused pages to the system.",
      .local = &runs<run_memory_purge, local_observes>},
     {.name = "memory|stats",
      .arity = 2,
      .tips = tip_nondeterministic_output | tip_request_all_shards | tip_response_special,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .summary = "What the memory of this node is used for.",
      .local = &runs<run_memory_stats, local_observes>},
     state::memory_usage_definition,

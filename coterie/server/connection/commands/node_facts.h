@@ -1,5 +1,5 @@
 // The figures that INFO and MEMORY are made from, gathered once for a command. Costs a look at each
-// connection. The functions are in info.cc.
+// connection.
 #pragma once
 
 #include <cstdint>

@@ -74,11 +74,16 @@ Outcome unsubscribe(LocalCall& call, const SubscriptionKind& kind) {
   return Outcome::done;
 }
 
+const Subscriptions& counted_subscriptions(const LocalCall& call) {
+  static const Subscriptions none;
+  return call.client.info().counts_at_primary() ? none : call.services.subscriptions();
+}
+
 template <Subscription kind>
 Outcome run_pubsub_channels(LocalCall& call) {
   if (call.words.size() > 3)
     return call.refuse(wrong_arity_error(command_table().find(call.words)->name));
-  const auto channels = call.services.subscriptions().channels_matching(
+  const auto channels = counted_subscriptions(call).channels_matching(
       call.words.size() == 3 ? call.words[2] : "*", kind);
   call.reply.array(channels.size());
   for (const std::string& channel : channels) call.reply.bulk(channel);
@@ -90,7 +95,7 @@ Outcome run_pubsub_numsub(LocalCall& call) {
   const Words channels = call.words.subspan(2);
   call.reply.array(channels.size() * 2);
   for (std::string_view channel : channels) {
-    const auto* subscribers = call.services.subscriptions().subscribers(channel, kind);
+    const auto* subscribers = counted_subscriptions(call).subscribers(channel, kind);
     call.reply.bulk(channel);
     call.reply.integer(subscribers == nullptr ? 0 : static_cast<int64_t>(subscribers->size()));
   }
@@ -98,7 +103,7 @@ Outcome run_pubsub_numsub(LocalCall& call) {
 }
 
 Outcome run_pubsub_numpat(LocalCall& call) {
-  call.reply.integer(static_cast<int64_t>(call.services.subscriptions().patterns()));
+  call.reply.integer(static_cast<int64_t>(counted_subscriptions(call).patterns()));
   return Outcome::done;
 }
 
@@ -130,29 +135,34 @@ constexpr CommandDefinition pubsub_subcommands[] = {
     {.name = "pubsub|channels",
      .arity = -2,
      .flags = flag_pubsub | flag_loading | flag_stale,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .summary = "The channels that have subscribers.",
      .arguments = "[<pattern>]",
      .local = &local_pubsub_channels},
     {.name = "pubsub|numpat",
      .arity = 2,
      .flags = flag_pubsub | flag_loading | flag_stale,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .summary = "The number of patterns that have subscribers.",
      .local = &local_pubsub_numpat},
     {.name = "pubsub|numsub",
      .arity = -2,
      .flags = flag_pubsub | flag_loading | flag_stale,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .summary = "The number of subscribers of each channel.",
      .arguments = "[<channel> ...]",
      .local = &local_pubsub_numsub},
     {.name = "pubsub|shardchannels",
      .arity = -2,
      .flags = flag_pubsub | flag_loading | flag_stale,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .summary = "The shard channels that have subscribers.",
      .arguments = "[<pattern>]",
      .local = &local_pubsub_shardchannels},
     {.name = "pubsub|shardnumsub",
      .arity = -2,
      .flags = flag_pubsub | flag_loading | flag_stale,
+     .at_cluster_port = state::AtClusterPort::own_share,
      .summary = "The number of subscribers of each shard channel.",
      .arguments = "[<shardchannel> ...]",
      .local = &local_pubsub_shardnumsub},

@@ -113,7 +113,7 @@ void add_drained_groups(const node::NodeStatus& status, const node::Shards& shar
 }  // namespace
 
 std::string status_json(const node::NodeStatus& status, const node::Shards* shards,
-                        const ProtectionBoard* protections) {
+                        const ProtectionBoard* protections, bool at_cluster_port) {
   boost::json::array members;
   const node::MemberStatus* own = nullptr;
   for (const node::MemberStatus& member : status.members) {
@@ -163,6 +163,7 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
   };
   if (own != nullptr) add_zone(*own, out);
   add_protection(protections, status.node, out);
+  if (at_cluster_port) out["at_cluster_port"] = true;
   if (status.log_time.ms > 0) out["log_time_ms"] = status.log_time.ms;
   if (status.import_silent_ms) out["import_silent_ms"] = *status.import_silent_ms;
   if (const auto& standby = status.standby) {

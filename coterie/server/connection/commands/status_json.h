@@ -13,7 +13,7 @@ namespace coterie::server {
 // One object on one line: id, pid, alive, role, leader (null: none known), term, commit, applied,
 // last, resp, http, keys and more. Fields are only ever added. Both pointers may be null.
 std::string status_json(const node::NodeStatus& status, const node::Shards* shards,
-                        const ProtectionBoard* protections);
+                        const ProtectionBoard* protections, bool at_cluster_port = false);
 
 // What COTERIE DRAINS answers: the drained nodes and zones, and the voters that are left. `shards` may be null.
 std::string drains_json(const node::NodeStatus& status, const state::Drains& drains, NodeId leader,

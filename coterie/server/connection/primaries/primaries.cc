@@ -48,6 +48,7 @@ void Primaries::update(const state::ShardMap& map, std::vector<Candidate> candid
     const NodeId leader = leader_of(group.id);
     if (leader) any_group_is_led_ = true;
     chosen.push_back(choose(group, leader));
+    of_groups_[group.id] = chosen.back();
     if (chosen.back() == self && !group.slots.empty()) groups_here_.push_back(group.id);
   }
   if (map.version == version_ && chosen == chosen_) return;
@@ -66,6 +67,11 @@ void Primaries::update(const state::ShardMap& map, std::vector<Candidate> candid
 
 bool Primaries::is_due(const state::ShardMap& map, Instant now) const {
   return map.version != version_ || now - updated_at_ >= primaries_update_interval;
+}
+
+NodeId Primaries::primary_of(GroupId group) const {
+  const auto found = of_groups_.find(group);
+  return found != of_groups_.end() ? found->second : NodeId();
 }
 
 state::SlotRanges Primaries::slots_at(NodeId node) const {

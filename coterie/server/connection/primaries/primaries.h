@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -39,6 +40,9 @@ class Primaries {
   uint64_t version() const { return version_; }  // of the map; 0: there was no update
   bool any_group_is_led() const { return any_group_is_led_; }
   std::span<const GroupId> groups_here() const { return groups_here_; }  // with slots; ascending
+  // Also of a group without slots, or one that has left the map. 0: it is not known.
+  NodeId primary_of(GroupId group) const;
+  bool is_up(NodeId node) const { return find(node) != nullptr; }
   state::SlotRanges slots_at(NodeId node) const;
   // Where a client should ask for this slot; nullptr: here. Valid until the next update.
   // REQUIRES: version() != 0
@@ -59,6 +63,7 @@ class Primaries {
   bool any_group_is_led_ = false;
   std::vector<Candidate> candidates_;
   std::vector<NodeId> chosen_;  // for each group of the map
+  std::map<GroupId, NodeId> of_groups_;
   std::vector<GroupId> groups_here_;
   std::vector<Slot> slots_;
 };

@@ -139,6 +139,7 @@ void PubSub::deliver(std::string_view channel, std::string_view message, Audienc
       if (id > youngest) break;
       Client* client = clients_.find(id);
       COTERIE_ASSERT(client != nullptr);
+      if (audience == Audience::ordinary_port && client->info().direct) continue;
       if (client->info().account != nullptr && !shard) {
         const auto key = notified_key(channel, message);
         if (key && !may_hear_of(client->info(), *key)) continue;

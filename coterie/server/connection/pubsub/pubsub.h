@@ -13,8 +13,14 @@ namespace coterie::server {
 enum class Audience {
   all,               // the subscribers of the channel, and of the patterns that match it
   without_wildcard,  // the same, but not of patterns that begin with *
+  ordinary_port,     // as `all`, but not the clients of the cluster port
   shard,             // the subscribers of the shard channel
 };
+
+// Whether keyspace notifications are published there.
+inline bool is_event_channel(std::string_view channel) {
+  return channel.starts_with("__keyevent@") || channel.starts_with("__keyspace@");
+}
 
 class PubSub {
  public:

@@ -204,7 +204,9 @@ OtherNodes::ReplyId next_reply_of(const Client& client) {
 }
 
 // nullptr: the command concerns only the node that is asked.
-const MergeRule* rule_of(const state::CommandDefinition& command) {
+const MergeRule* rule_of(const state::CommandDefinition& command, const ClientInfo& asker) {
+  if (command.at_cluster_port == state::AtClusterPort::own_share && asker.direct) return nullptr;
+  if (command.has(state::flag_pubsub) && asker.counts_at_primary()) return nullptr;
   if (is_local(command)) return local_part(command).merge_rule;
   return kills_scripts(command) ? &merge_rules::outcomes : nullptr;
 }
@@ -312,7 +314,7 @@ void OtherNodes::add(ReplyId id, size_t place, const MergeRule* rule,
 
 void OtherNodes::answer(Client& client, const state::CommandDefinition& command, Words words,
                         Reply own) {
-  const MergeRule* rule = context_.nodes() == 1 ? nullptr : rule_of(command);
+  const MergeRule* rule = context_.nodes() == 1 ? nullptr : rule_of(command, client.info());
   if (rule != nullptr && rule->asks_others(known_users_, words))
     add(next_reply_of(client), 0, rule, {words.begin(), words.end()});
   answer_when_complete(client, std::move(own));
@@ -332,12 +334,13 @@ void OtherNodes::ask(ReplyId id, const ReplyPlan& plan) {
   if (context_.nodes() == 1) return;
   const auto* exec = std::get_if<ExecPlan>(&plan);
   if (exec == nullptr) return;
+  const ClientInfo& asker = clients_.find(id.first)->info();
   const size_t open_max = open_.size() + questions_per_transaction_max;
   for (size_t place = 0; place < exec->items.size(); ++place) {
     const TransactionItem& item = exec->items[place];
     if (item.kind == TransactionItem::Kind::local) {
       const std::vector<std::string_view> words(item.words.begin(), item.words.end());
-      const MergeRule* rule = rule_of(*context_.commands().find(words));
+      const MergeRule* rule = rule_of(*context_.commands().find(words), asker);
       if (rule == nullptr) continue;
       if (rule->purpose != Purpose::report) {
         if (!rule->misses_answers || !rule->asks_others(known_users_, words)) continue;
@@ -488,7 +491,7 @@ Reply OtherNodes::kill_own_scripts(const state::CommandDefinition& command) {
 
 Payload OtherNodes::on_question(LocalCall& call) {
   const state::CommandDefinition* command = context_.commands().find(call.words);
-  const MergeRule* rule = command == nullptr ? nullptr : rule_of(*command);
+  const MergeRule* rule = command == nullptr ? nullptr : rule_of(*command, call.client.info());
   if (rule == nullptr || !state::arity_fits(*command, call.words.size()))
     return reply_error("ERR this can be asked when all nodes run this version");
   if (kills_scripts(*command)) return kill_own_scripts(*command);

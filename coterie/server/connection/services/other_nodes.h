@@ -3,7 +3,8 @@
 // (server/node/control/questions.h), each runs the same function, and the replies are merged:
 // numbers are added, lists joined. For a node that is linked to this one and does not answer in
 // time, PUBSUB uses its replicated counts, and CLIENT gets an error. A node that has lost its link
-// or is silent for seconds counts as down, except for CLIENT KILL USER.
+// or is silent for seconds counts as down, except for CLIENT KILL USER. At the cluster port, the others
+// are not asked about a command that declares AtClusterPort::own_share.
 #pragma once
 
 #include <cstdint>

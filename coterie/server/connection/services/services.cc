@@ -11,6 +11,7 @@
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/connection/pubsub/redirects.h"
 #include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/node_share.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/sync_clients/sync_clients.h"
 #include "coterie/server/connection/topology/drain.h"
@@ -29,6 +30,7 @@ Services::Services(Settings settings, const state::CommandTable& commands)
     : NodeContext(std::move(settings), commands),
       failovers_(*this, clients_, std::bind_front(&PubSub::deliver_sentinel_event, &pubsub_)),
       primaries_(std::make_unique<Primaries>()),
+      share_(std::make_unique<NodeShare>(*this, *primaries_)),
       of_pipelines_{*this, measurements_, requests_, known_users_, *primaries_} {
   ReplyBuilder queued;
   queued.simple("QUEUED");
@@ -82,6 +84,7 @@ void Services::change_settings(Settings settings) {
 
 void Services::reset_statistics() {
   activity_.counters = {};
+  share_->reset_statistics();
   traffic_.reset();
   measurements_.commands.reset();
   prefix_finder_ = {};

@@ -31,6 +31,7 @@ class Tenants;       // tenants.h
 class BoundedReads;  // bounded_reads.h
 class Drain;         // drain.h
 class SyncClients;   // sync_clients.h
+class NodeShare;     // node_share.h
 
 class Services : public NodeContext {
  public:
@@ -57,6 +58,7 @@ class Services : public NodeContext {
   Drain& drain() const { return *drain_; }
   SyncClients& followers() const { return *sync_clients_; }
   Primaries& primaries() const { return *primaries_; }
+  NodeShare& share() const { return *share_; }
   OtherNodes& other_nodes() { return other_nodes_; }
   Failovers& failovers() { return failovers_; }
   const KnownUsers& known_users() const { return known_users_; }
@@ -106,6 +108,7 @@ class Services : public NodeContext {
   PubSub pubsub_{*this, clients_, counters(), subscriptions_, subscription_reports_};
   OtherNodes other_nodes_{*this, clients_, known_users_, scheduler_, subscriptions_};
   std::unique_ptr<Primaries> primaries_;
+  std::unique_ptr<NodeShare> share_;
   Pipeline::Shared of_pipelines_;
   std::unique_ptr<BoundedReads> bounded_reads_;
   std::unique_ptr<Drain> drain_;

@@ -71,12 +71,12 @@ bool can_be_redirected(const Client& client) {
   return !client.transaction().active() && client.watches().empty() && !client.info().silent();
 }
 
+}  // namespace
+
 bool has_recent_map(const NodeContext& context) {
   const std::optional<Now> complete_at = context.view().freshness().complete_at;
   return complete_at && context.now().monotonic - complete_at->monotonic < Primaries::map_age_max;
 }
-
-}  // namespace
 
 Topology::Topology(const NodeContext& context, const Client* asker) {
   const node::NodeStatus status = context.view().status();

@@ -71,6 +71,7 @@ void reply_role(const NodeContext& context, const Client& asker, ReplyBuilder& r
 // Keep `primaries` up to date. They do nothing unless the cluster is sharded.
 void update_primaries(const NodeContext& context, Primaries& primaries, const Topology& topology);
 void update_primaries_if_due(const NodeContext& context, Primaries& primaries);
+bool has_recent_map(const NodeContext& context);  // see Primaries::map_age_max
 // Whether the cluster port shows this node as a primary.
 bool is_candidate(const Topology& topology, const Endpoint& node);
 // The error for a request at the cluster port, such as MOVED. Empty: it is served here.

@@ -47,6 +47,10 @@ class Tickets {
 // What a node will never learn of, and so cannot pass on to its clients.
 enum class Gap : uint8_t { commands, commands_and_messages };
 
+struct RemovedKeys {
+  uint64_t expired = 0, expired_fields = 0, evicted = 0;
+};
+
 class ClientSink {
  public:
   virtual ~ClientSink() = default;
@@ -65,6 +69,13 @@ class ClientSink {
   virtual state::Observer* observer() { return nullptr; }
   // A message published anywhere in the cluster, at its place in the log.
   virtual void on_published(const Payload& channel, const Payload& message) = 0;
+  // In a sharded cluster, in place of those two: a message at its place in the log of a group.
+  virtual void on_group_message(GroupId /*group*/, const Payload& channel, const Payload& message,
+                                bool is_for_shard_channel) {
+    is_for_shard_channel ? on_shard_published(channel, message) : on_published(channel, message);
+  }
+  // What a data group has removed by itself. It is in the counters of key_activity() as well.
+  virtual void on_removed_keys(GroupId /*group*/, const RemovedKeys& /*removed*/) {}
   // Before anything that follows the gap. Nothing need have been in it.
   virtual void on_gap(Gap /*gap*/) {}
   // Where the node notes what is done to keys; it outlives the node. nullptr: nobody asks.
@@ -82,8 +93,8 @@ class ClientSink {
 // The connection that a request comes from. A sharded cluster keeps the order of each one's requests.
 struct Asker {
   uint64_t connection = 0;  // 0: the node itself asks, and the request goes to the control group
-  // It has come in by the cluster port. Commands about all keys concern only the groups that are shown
-  // at this node.
+  // It has come in by the cluster port. Commands that declare AtClusterPort::own_share concern only the
+  // groups that are shown at this node.
   bool direct = false;
   bool order_per_group = false;         // its requests keep their order only within each group
   std::span<const GroupId> shown = {};  // those groups, ascending; valid during the call

@@ -398,6 +398,9 @@ void GroupLink::tell_clients(Executed&& executed) {
   activity->counters.expired += executed.expired;
   activity->counters.expired_fields += executed.expired_fields;
   activity->counters.evicted += executed.evicted;
+  if (executed.expired + executed.expired_fields + executed.evicted > 0)
+    clients_.on_removed_keys(options_.group,
+                             {executed.expired, executed.expired_fields, executed.evicted});
   if (!activity->lists_accesses) return;
   for (Access& access : executed.accesses)
     activity->accesses.push_back({access.kind, {{}, ticket_of(access.by)}, std::move(access.key)});
@@ -407,7 +410,7 @@ void GroupLink::tell_clients(const Notices& notices, Instant now) {
   told_ = std::max(told_, notices.index);
   has_last_notices_ = notices.is_last;
   if (notices.published.empty()) return;
-  if (options_.messages == nullptr) return deliver_notices(clients_, notices);
+  if (options_.messages == nullptr) return deliver_notices(clients_, options_.group, notices);
   options_.messages->receive(options_.group, notices, now);
 }
 

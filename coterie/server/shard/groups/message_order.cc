@@ -6,14 +6,9 @@
 
 namespace coterie::shard {
 
-void deliver_notices(node::ClientSink& clients, const Notices& notices) {
-  for (const state::Published& one : notices.published) {
-    if (one.sharded) {
-      clients.on_shard_published(one.channel, one.message);
-    } else {
-      clients.on_published(one.channel, one.message);
-    }
-  }
+void deliver_notices(node::ClientSink& clients, GroupId from, const Notices& notices) {
+  for (const state::Published& one : notices.published)
+    clients.on_group_message(from, one.channel, one.message, one.sharded);
 }
 
 bool MessageOrder::knows_users_of(const Notices& notices) const { return notices.users <= users_; }
@@ -35,11 +30,11 @@ void MessageOrder::receive(GroupId from, const Notices& notices, Instant now) {
     source.received = source.newest = notices.index;
     source.arrival = ++arrivals_;
   }
-  if (source.held.empty() && !must_wait(notices)) return deliver_notices(clients_, notices);
+  if (source.held.empty() && !must_wait(notices)) return deliver_notices(clients_, from, notices);
   uint64_t bytes = sizeof(Held);
   for (const state::Published& one : notices.published)
     bytes += sizeof one + one.channel.size() + one.message.size();
-  source.held.push_back({notices, now + patience_, bytes});
+  source.held.push_back({from, notices, now + patience_, bytes});
   held_bytes_ += bytes;
 }
 
@@ -69,7 +64,7 @@ void MessageOrder::turn(Instant now) {
     next->pop_front();
     held_bytes_ -= first.bytes;
     if (waits) clients_.on_gap(node::Gap::commands_and_messages);
-    if (knows_users_of(first.notices)) deliver_notices(clients_, first.notices);
+    if (knows_users_of(first.notices)) deliver_notices(clients_, first.from, first.notices);
   }
 }
 

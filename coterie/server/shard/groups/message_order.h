@@ -21,7 +21,7 @@
 
 namespace coterie::shard {
 
-void deliver_notices(node::ClientSink& clients, const Notices& notices);
+void deliver_notices(node::ClientSink& clients, GroupId from, const Notices& notices);
 
 class MessageOrder {
  public:
@@ -46,6 +46,7 @@ class MessageOrder {
 
  private:
   struct Held {
+    GroupId from;
     Notices notices;
     Instant until;
     uint64_t bytes = 0;

@@ -17,14 +17,6 @@ namespace {
 
 constexpr Duration overdue_interval = milliseconds(100);
 
-Reply end_of_scan() {
-  ReplyBuilder reply;
-  reply.array(2);
-  reply.bulk("0");
-  reply.array(0);
-  return reply.take();
-}
-
 }  // namespace
 
 void ConnectionQueue::begin(uint64_t key) {
@@ -212,7 +204,7 @@ void ConnectionQueue::begin_fanout(Instant now) {
   if (now >= deadline) {
     return answer(first, not_executed(routing_.trouble_with(obstacle_)));
   }
-  if (!first.shown.empty() && first.slot && !first.skip_to_shown_slot(routing_))
+  if (!first.shown.empty() && first.is_scan() && !first.skip_to_shown_slot(routing_))
     return answer(first, end_of_scan());
   notice_new_feeds();
   if (first.awaits_feeds) return await_feeds(first);

@@ -69,7 +69,7 @@ bool ConnectionQueues::admit(Request& request, const node::Asker& asker,
   if (!request.awaits_feeds && !request.is_stale())
     request.feeds_version = routing_.feeds_version();
   request.locate(scope_, routing_);
-  if (asker.direct && !scope_.all_groups && (scope_.everything || scope_.cursor_slot)) {
+  if (asker.direct && scope_.has_own_share && (scope_.everything || scope_.cursor_slot)) {
     request.shown.assign(asker.shown.begin(), asker.shown.end());
     // No groups would mean all. A node that shows no slots takes the group that has none.
     if (request.shown.empty()) request.shown = {state::control_group};

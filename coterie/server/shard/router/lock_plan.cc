@@ -65,6 +65,7 @@ LockPlan::LockPlan(Routing& routing, Run::Plan& plan, Knowledge& knowledge)
 
 LockPlan::Locks LockPlan::first_locks() {
   known_.names = records_;
+  known_.shown = plan_.shown;
   std::erase_if(names_, state::is_lock_name_of_wrapper);
   with_control_ |= !names_.empty();
   fanout_ = 0;
@@ -79,8 +80,7 @@ LockPlan::Locks LockPlan::locks_for(const std::set<std::string>& keys) {
   if (first)
     known_.names.ask(locks, [this](std::string_view key) { return routing_.owner_of_key(key); });
   if (first && with_all_) {
-    for (const GroupId group : plan_.shown.empty() ? routing_.groups_with_slots() : plan_.shown)
-      locks[group].all = true;
+    for (const GroupId group : routing_.groups_with_slots()) locks[group].all = true;
   }
   if (first && describes_views_) locks[state::control_group].all = true;  // their names too
   if (first && with_all_groups_) lock_all_groups(locks);
@@ -110,7 +110,7 @@ void LockPlan::lock_all_groups(Locks& locks) const {
   for (const GroupId group : routing_.founded_groups()) {
     if (retired_.contains(group)) continue;
     state::Lock& lock = locks[group];
-    lock.all |= with_all_ && plan_.shown.empty();
+    lock.all |= with_all_;
     // Every group has the lease of a view, and its readers must wait until it has changed there.
     if (group != state::control_group) lock.names.append_range(names_);
     lock.collects = feed_;
@@ -150,7 +150,7 @@ bool LockPlan::has_missed_a_group(const Attempt::LockResult& result) const {
 bool LockPlan::owns_all_slots() const {
   state::SlotSet slots;
   for (const auto& [group, ranges] : known_.whole_groups) slots |= state::slot_set_of(ranges);
-  return slots.all() || !plan_.shown.empty();
+  return slots.all();
 }
 
 std::optional<WriteStep> LockPlan::judge(const Attempt::LockResult& result) {
@@ -169,8 +169,7 @@ std::optional<WriteStep> LockPlan::judge(const Attempt::LockResult& result) {
     catalog = std::max(catalog, locked.catalog);
     prefix_rules = std::max(prefix_rules, locked.prefix_rules);
     feeds_version = std::max(feeds_version, locked.feeds_version);
-    if (!locked.owned.empty() || std::ranges::count(plan_.shown, group) > 0)
-      known_.whole_groups[group] = locked.owned;
+    if (!locked.owned.empty()) known_.whole_groups[group] = locked.owned;
   }
   if (result.outcome == moved || (result.outcome == granted && with_all_ && !owns_all_slots()))
     return WriteStep{Retry{Retry::Cause::moved_slots}, refuser};
@@ -211,9 +210,6 @@ WriteStep LockPlan::widen(const Speculated& missing) {
     ++routing_.counters.escalations;
     return {write_step::Retry{}};
   }
-  if (missing.needs_all)  // the slots have left the groups that were shown
-    return {Run::Outcome::failed(Failure::other,
-                                 reply_error("TRYAGAIN the slots of this node have moved"))};
   return {write_step::LockMore{keys}};
 }
 

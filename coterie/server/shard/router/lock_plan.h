@@ -50,7 +50,7 @@ class LockPlan {
   bool may_try_again(const state::LockTable::Barrier& barrier);
   Locks locks_for(const std::set<std::string>& keys);
   void lock_all_groups(Locks& locks) const;
-  bool has_all_keys() const { return !known_.whole_groups.empty() && plan_.shown.empty(); }
+  bool has_all_keys() const { return !known_.whole_groups.empty(); }
   bool owns_all_slots() const;
   bool has_missed_a_group(const Attempt::LockResult& result) const;
 

@@ -55,7 +55,7 @@ struct Request {
   Way way = Way::log;
   bool order_per_group = false;  // these three as in node::Asker
   std::shared_ptr<const node::ReadBounds> bounds = {};
-  std::vector<GroupId> shown = {};  // only for a command about all keys
+  std::vector<GroupId> shown = {};  // only if it has a command with AtClusterPort::own_share
 
   // What decides where it goes.
   std::optional<uint16_t> slot = {};       // of its first key, or of its cursor

@@ -40,7 +40,7 @@ class Run {
     std::vector<Payload> requests;
     std::vector<node::Ticket> tickets;
     Instant deadline;
-    std::vector<GroupId> shown = {};  // commands about all keys concern these groups; empty: all
+    std::vector<GroupId> shown = {};  // for commands with AtClusterPort::own_share; empty: all
     bool blocking = false;
     // The requests that have been tried before, and are in the statistics already.
     std::vector<node::Ticket> counted = {};

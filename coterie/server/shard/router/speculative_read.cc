@@ -21,6 +21,8 @@ constexpr unsigned guessing_snapshots = 2, snapshots_max = 8, explorations_max =
 }  // namespace
 
 ReadStep SpeculativeRead::begin() {
+  // Its other commands may need the groups that are not shown.
+  if (!plan_.shown.empty()) return Outcome::with_locks();
   speculation_.reset();
   unguarded_.clear();
   wanted_.questions.clear();  // their groups may have changed

@@ -11,6 +11,14 @@
 
 namespace coterie::shard {
 
+Reply end_of_scan() {
+  ReplyBuilder reply;
+  reply.array(2);
+  reply.bulk("0");
+  reply.array(0);
+  return reply.take();
+}
+
 JoinedScan::JoinedScan(std::span<const std::string_view> args, uint64_t bytes_max)
     : cursor_(args[0]), bytes_max_(bytes_max), wanted_(state::ScanOptions().count) {
   for (size_t i = 1; i + 1 < args.size(); i += 2) {

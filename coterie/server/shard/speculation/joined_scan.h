@@ -12,6 +12,8 @@
 
 namespace coterie::shard {
 
+Reply end_of_scan();  // a last page without keys
+
 class JoinedScan {
  public:
   // `args`: those of the SCAN. A reply of more than `bytes_max` becomes an error.

@@ -2,6 +2,7 @@
 #include "coterie/server/shard/speculation/keyspace_commands.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "coterie/base/random.h"
@@ -11,6 +12,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/search/search_commands.h"
 #include "coterie/server/state/execution/quota_checks.h"
+#include "coterie/server/state/keyspace/scan_cursor.h"
 #include "coterie/server/state/search/index.h"
 #include "coterie/server/state/sharding/reservations.h"
 #include "coterie/server/state/sharding/scope.h"
@@ -19,18 +21,32 @@ namespace coterie::shard::speculation {
 
 namespace {
 
+std::vector<GroupId> groups_of(const Pass& pass, const Call& call) {
+  std::vector<GroupId> groups;
+  for (const GroupId group : std::views::keys(pass.known().whole_groups)) {
+    if (pass.concerns(call, group)) groups.push_back(group);
+  }
+  return groups;
+}
+
 Reply scan(Pass& pass, const Call& call) {
   const auto owner_of = [&](uint16_t slot) {
     const auto found = std::ranges::find_if(pass.known().whole_groups, [&](const auto& one) {
-      return state::has_slot(one.second, slot);
+      return state::has_slot(one.second, slot) && pass.concerns(call, one.first);
     });
     return found == pass.known().whole_groups.end() ? GroupId() : found->first;
   };
-  GroupId group = owner_of(state::slot_of_cursor(call.args).value_or(0));
-  if (!group) return pass.run_here(call);
-  JoinedScan joined(call.args, call.outer.reply().bytes_max());
+  const std::optional<uint16_t> asked = state::slot_of_cursor(call.args);
+  if (!asked) return pass.run_here(call);
+  uint16_t first = *asked;
+  while (first < state::slots && !owner_of(first)) ++first;
+  if (first == state::slots) return end_of_scan();
   std::vector<std::string_view> args(call.args.begin(), call.args.end());
-  for (GroupId before; group && group != before;) {
+  const std::string cursor =
+      std::to_string(state::cursor_at_slot(state::parse_cursor(args[0]).value_or(0), first));
+  if (first != *asked) args[0] = cursor;
+  JoinedScan joined(args, call.outer.reply().bytes_max());
+  for (GroupId before, group = owner_of(first); group && group != before;) {
     args[0] = joined.cursor();
     Reply page = run_at_owner(pass, {call.outer, call.command, args, call.chance}, group);
     if (is_error(page)) return page;
@@ -43,9 +59,11 @@ Reply scan(Pass& pass, const Call& call) {
 // A group is drawn by its number of keys.
 Reply random_key(Pass& pass, const Call& call) {
   const Call count{call.outer, *state::find_command("dbsize"), {}};
-  Reply chosen;
+  ReplyBuilder none;
+  none.null();
+  Reply chosen = none.take();
   uint64_t keys = 0;
-  for (const auto& [group, slots] : pass.known().whole_groups) {
+  for (const GroupId group : groups_of(pass, call)) {
     const auto here = static_cast<uint64_t>(leading_number(run_at_owner(pass, count, group)));
     Reply key = run_at_owner(pass, call, group);
     keys += here;
@@ -109,6 +127,14 @@ Reply refusal_of_swap(Pass& pass, const Call& call) {
   return {};
 }
 
+// Of database 0, which has the indexes.
+bool leaves_keys(Pass& pass, const Call& flush) {
+  const Call count{flush.outer, *state::find_command("dbsize"), {}, 0, 0};
+  return std::ranges::any_of(std::views::keys(pass.known().whole_groups), [&](GroupId group) {
+    return !pass.concerns(flush, group) && leading_number(run_at_owner(pass, count, group)) > 0;
+  });
+}
+
 // Only the catalog changes the definitions of a data group, so the control group gets a step of its own.
 Reply change_all_keys(Pass& pass, const Call& call) {
   state::StateData& scratch = pass.scratch();
@@ -116,14 +142,19 @@ Reply change_all_keys(Pass& pass, const Call& call) {
   const bool drops_index = call.command.split == state::Split::documents;
   const Revision before = scratch.revision;
   const auto note_everywhere = [&](const Call& step) {
-    for (const auto& [group, slots] : pass.known().whole_groups)
-      pass.note_command(group, step, before);
+    for (const GroupId group : groups_of(pass, call)) pass.note_command(group, step, before);
     scratch.revision = before.next();
     pass.note_change_of_all_keys();
   };
   Reply reply = pass.run_here(call);
   if (is_error(reply)) return reply;
   if (!drops_index) note_everywhere(call);
+  // The scratch state has also lost what a flush of one node's share does not concern.
+  for (const auto& [key, about] : pass.known().keys) {
+    if (!pass.concerns(call, about.group)) pass.note_change_at_owner(key);
+  }
+  if (scratch.keyspace.indexes().size() < indexes.size() && leaves_keys(pass, call))
+    scratch.keyspace.set_indexes(indexes);
   for (const state::search::Index& index : indexes) {
     if (scratch.keyspace.find_index(index.schema->name()) != nullptr) continue;
     const std::vector<std::string_view> words(index.schema->words.begin(),
@@ -154,7 +185,7 @@ Reply run_on_all_keys(Pass& pass, const Call& call) {
   if (call.command.reach == state::Reach::cursor) return scan(pass, call);
   std::vector<Reply> replies;
   int64_t sum = 0;
-  for (const auto& [group, slots] : pass.known().whole_groups) {
+  for (const GroupId group : groups_of(pass, call)) {
     replies.push_back(run_at_owner(pass, call, group));
     if (is_error(replies.back())) return replies.back();
     sum += leading_number(replies.back());

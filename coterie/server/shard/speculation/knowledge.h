@@ -44,6 +44,7 @@ struct Knowledge {
   uint64_t fetched_bytes = 0;
   // The slots of each group, if whole groups are locked.
   std::map<GroupId, state::SlotRanges> whole_groups;
+  std::vector<GroupId> shown;  // as in Run::Plan
   bool has_control = false;
   NameKnowledge names;
   // The locked group that publishes all messages, so that they keep their order. 0: the control group.

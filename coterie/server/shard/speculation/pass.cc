@@ -162,6 +162,12 @@ Speculated Pass::missing() const {
   return lacking;
 }
 
+bool Pass::concerns(const Call& call, GroupId group) const {
+  return known_.shown.empty() || is_in_script_ ||
+         call.command.at_cluster_port != state::AtClusterPort::own_share ||
+         std::ranges::contains(known_.shown, group);
+}
+
 const Knowledge::Key& Pass::about(std::string_view key) const {
   const auto found = known_.keys.find(key);
   COTERIE_ASSERT(found != known_.keys.end());

@@ -61,6 +61,10 @@ class Pass {
   void need_changed_values();  // so that the next pass makes those changes here
   Speculated missing() const;
 
+  // Whether a command about all keys concerns this group. Within a script it concerns all.
+  bool concerns(const Call& call, GroupId group) const;
+  void set_in_script(bool is_in_script) { is_in_script_ = is_in_script; }
+
   // Where the values are. REQUIRES: know() has accepted the key
   const Knowledge::Key& about(std::string_view key) const;
   bool is_remote(std::string_view key) const;
@@ -118,6 +122,7 @@ class Pass {
   uint64_t parts_ = 0;
   bool has_control_ = false;
   bool changed_all_keys_ = false;  // by a flush or a swap
+  bool is_in_script_ = false;
   bool stopped_ = false;
   bool timed_ = false;
 };

@@ -124,7 +124,9 @@ void Speculator::execute(state::Execution& x) {
   const state::Reach reach = x.command().reach;
   if (reach == Reach::script) {
     pass_.meter().begin_script();
-    return state::run_handler(x);
+    pass_.set_in_script(true);
+    state::run_handler(x);
+    return pass_.set_in_script(false);
   }
   // Before the command is split by its keys.
   if (x.context().journal != nullptr && state::refuse_write_to_feed(x)) return;

@@ -62,6 +62,11 @@ bool apply_subscriber_report(SubscriberCounts& counts, SessionId session,
   return counts.by_session().contains(session) && set_counts(counts, session, args.subspan(1));
 }
 
+void claim_events(Execution& x) {
+  x.publish(event_claims_channel, x.arg(1), true);
+  x.reply().simple("OK");
+}
+
 void count_subscribers(StateData& state, SessionId session, std::span<const std::string_view> args,
                        ReplyBuilder& reply) {
   SubscriberCounts& counts = state.subscribers;

@@ -22,7 +22,12 @@ namespace number {
 // A report that lets all counts together grow beyond subscriber_bytes_max() leaves it none.
 inline constexpr uint16_t count_subscribers = 17;
 inline constexpr uint16_t drop_subscribers = 18;  // args: a session (decimal)
+// Args: any key of a group, and a message for `event_claims_channel`, a shard channel. It has no other
+// effect. See server/connection/primaries/announcers.h.
+inline constexpr uint16_t claim_events = 1825;
 }  // namespace number
+
+inline constexpr std::string_view event_claims_channel = "__coterie__:announcer";
 
 // The node of a sharded cluster passes each report on to all groups. It then answers with this in place
 // of a session.
@@ -34,6 +39,7 @@ bool apply_subscriber_report(SubscriberCounts& counts, SessionId session,
 
 void publish(Execution& x);
 void spublish(Execution& x);
+void claim_events(Execution& x);
 void count_subscribers(StateData& state, SessionId session, std::span<const std::string_view> args,
                        ReplyBuilder& reply);
 void drop_subscribers(StateData& state, std::span<const std::string_view> args,

@@ -112,6 +112,7 @@ struct CommandDefinition {
   // for a subcommand, those of its command.
   uint32_t categories = 0;
   uint16_t tips = 0;  // CommandTip
+  AtClusterPort at_cluster_port = AtClusterPort::whole_cluster;
   Audit audit = Audit::if_admin;
   ScriptCost script_cost = {};
   std::string_view summary = {};    // help; of a subcommand it may have several lines, or none

@@ -51,6 +51,27 @@ enum CommandTip : uint16_t {
   tip_response_special = 1 << 11,
 };
 
+// What a command means at the cluster port, whose clients take the nodes for independent servers
+// (docs/develop/cluster-port.md). No entry depends on it.
+enum class AtClusterPort : uint8_t {
+  whole_cluster,  // the same as at the ordinary port
+  own_share,      // this node's slots, clients or measurements: clients ask all nodes and add up
+  repeatable,     // clients send this change to every node, and a repetition does no harm
+  // Likewise, but the state refuses a repetition. The node then looks whether just this change has
+  // been made through another one (server/connection/primaries/repetitions.h).
+  adds_library,     // args: [option ...] source
+  adds_libraries,   // args: payload
+  removes_library,  // args: name
+  adds_index,       // args: its definition
+  adds_fields,      // args: index SCHEMA ADD definition ...
+  removes_index,    // args: name [option]
+  adds_alias,       // args: alias index
+  removes_alias,    // args: alias
+};
+constexpr bool refuses_repetition(AtClusterPort meaning) {
+  return meaning > AtClusterPort::repeatable;
+}
+
 // What a command works on. It gives the usual ACL category, and entries depend on it, so it is part of
 // the format. Most subcommands have none of their own.
 enum class Family : uint8_t {

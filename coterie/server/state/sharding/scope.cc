@@ -94,7 +94,7 @@ void Scope::assign(const CommandTable& table, const CommandDefinition& command,
   digests.clear();
   cursor_slot.reset();
   feed.reset();
-  all_groups = false;
+  all_groups = has_own_share = false;
   unsupported = nullptr;
   control = everything = needs_transaction = publishes = nests_scripts = describes_views = false;
   add(table, command, args, 0);
@@ -108,6 +108,7 @@ void Scope::add(const CommandTable& table, const CommandDefinition& command,
                 std::span<const std::string_view> args, unsigned depth) {
   constexpr unsigned depth_max = 3;  // EXEC, ONCE, FENCE: the executor refuses anything deeper
   if (depth > depth_max || !arity_fits(command, args.size() + command.name_words)) return;
+  has_own_share |= command.at_cluster_port == AtClusterPort::own_share;
   switch (command.reach) {
     case Reach::script:
       if (command.has(trait_names_source)) sources.push_back(args[0]);

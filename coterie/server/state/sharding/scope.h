@@ -58,6 +58,7 @@ struct Scope {
   const CommandDefinition* unsupported = nullptr;
   bool control = false;
   bool everything = false;
+  bool has_own_share = false;      // one of its commands declares AtClusterPort::own_share
   bool needs_transaction = false;  // even if all its keys are in one group
   bool describes_views = false;    // from the leases of the control group
   bool publishes = false;          // outside of scripts

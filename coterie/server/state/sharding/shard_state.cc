@@ -142,7 +142,16 @@ const std::vector<ViewShare>* shares_of_view(const StateData& state, std::string
 
 int64_t removal_time_ms(const StateData& state) {
   if (state.shard == nullptr || !state.shard->locks.holds_any()) return state.now_ms;
-  return std::min(state.now_ms, state.shard->locks.expiry_horizon_ms());
+  const int64_t until_ms = std::min(state.now_ms, state.shard->locks.expiry_horizon_ms());
+  const int64_t due_ms = state.keyspace.next_deadline_ms();
+  if (due_ms > until_ms || !state.has(Feature::claimed_events)) return until_ms;
+  // Expired keys move with their slots, and both groups would announce their removal.
+  const bool hands_over = std::ranges::any_of(state.shard->locks.all(), [](const auto& one) {
+    const GroupTransaction& holder = one.second;
+    return holder.stage == GroupTransaction::Stage::holding && !holder.locks.slots.empty() &&
+           holder.locks.slots.back().first < slots;  // unlike with Lock::all
+  });
+  return hands_over ? std::max<int64_t>(due_ms, 1) - 1 : until_ms;
 }
 
 uint64_t working_bytes_of_group(const StateData& state) {

@@ -151,6 +151,39 @@ Q GET foo => "3"
 Q DBSIZE => 0
 Q? GET foo => (error) MOVED 12182 node-* && !*node-^b*
 
+# the shares of the cluster port
+: flags all cluster-port yes
+: found 3
+A COTERIE SHARD ADD 2 COPIES 3 RATE 0 => !(error)*
+A? COTERIE SHARD LIST => "{"sharded":true,*"settled":true,*"groups":[{"id":2,"slots":"0-8191","slot_count":8192,*"nodes":[<a>,*{"id":3,*"nodes":[<b>,*
+A CONFIG SET notify-keyspace-events Eh => OK
+P@ ^a port cluster
+Q@ ^b port cluster
+R@ ^a port cluster
+S@ ^b port cluster
+: wait 2200
+P FT.CREATE teas SCHEMA name TAG => OK
+Q FT.CREATE teas SCHEMA name TAG => OK
+Q FT.CREATE teas SCHEMA name TAG => (error) Index already exists
+R SUBSCRIBE __keyevent@0__:hset => ["subscribe", *, 1]
+S SUBSCRIBE __keyevent@0__:hset => ["subscribe", *, 1]
+P PUBSUB NUMSUB __keyevent@0__:hset => [*, 1]
+A PUBSUB NUMSUB __keyevent@0__:hset => [*, 2]
+A HSET bar name green => 1
+A HSET foo name green => 1
+R! => ["message", *, "bar"]
+S! => ["message", *, "foo"]
+P FT.SEARCH teas * LIMIT 0 0 => [2]
+P? INFO keyspace => *db0:keys=1,*
+P& MULTI ; DBSIZE ; FT.SEARCH teas * LIMIT 0 0 ; EXEC
+P! 4 => OK QUEUED QUEUED [1, [2]]
+P FLUSHDB => OK
+P FT.SEARCH teas * NOCONTENT => [1, "foo"]
+R. 200 => nothing
+S. 200 => nothing
+Q FLUSHDB => OK
+A FT._LIST => []
+
 # drains
 : flags all personality sentinel
 : flags 1 zone east
