@@ -12,6 +12,7 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/progress.h"
 #include "cli/subcommands.h"
+#include "cli/transfer/export_into.h"
 #include "coterie/base/text/losses.h"
 #include "coterie/operate/import/survey.h"
 #include "coterie/server/state/rdb/target.h"
@@ -69,7 +70,8 @@ ExportFlags::ExportFlags(Flags& flags) {
            "write the file even if data must be left out or changed");
   flags.on("--plaintext", plaintext,
            "write the file, which is not encrypted, although the nodes encrypt their disks");
-  flags.on("--replace", replace, "replace the file if it exists");
+  flags.on("--replace", replace,
+           "replace the file if it exists, and delete the keys and functions of --into");
   flags.number("--patience", "SECONDS", patience_s,
                "how long to keep trying when the cluster is busy or stops answering");
   flags.epilogue(
@@ -136,6 +138,7 @@ int export_data(Arguments arguments) {
               "Writes the data of a cluster as an RDB file that a given version of Redis or Valkey "
               "can load, and names what that version cannot take.");
   ExportFlags given(flags);
+  IntoFlags into_flags(flags);
   ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   if (const auto code = flags.parse(arguments)) return *code;
   const auto failure = [&](const Error& error, int code) {
@@ -148,6 +151,10 @@ int export_data(Arguments arguments) {
   if (!nodes) return failure(nodes.error(), exit_code_for_login(nodes.error()));
   if (const Result<void> one = check_one_cluster(*nodes); !one)
     return failure(one.error(), exit_no);
+  auto into = into_flags.target(given.replace, seconds(static_cast<int64_t>(given.patience_s)));
+  if (!into) return failure(into.error(), exit_code_for_login(into.error()));
+  if (const Result<void> fits = *into ? exporter::check_cluster(**into) : Result<void>(); !fits)
+    return failure(fits.error(), exit_code_of_export(fits.error().fault));
 
   handle_signals_of_export();
   Progress progress(export_name);
@@ -167,6 +174,15 @@ int export_data(Arguments arguments) {
   progress.clear();
   if (!report) return failure(report.error(), exit_code_of_export(report.error().fault));
   const bool is_refused = report->manifest.has_losses() && !given.force;
+  if (*into && report->bytes > 0) {
+    (*into)->is_interrupted = [] { return export_is_interrupted != 0; };
+    (*into)->progress = [&progress](uint64_t keys) {
+      if (progress.due()) progress.show(fmt::format("loaded {} keys", keys));
+    };
+    const Result<void> loaded = exporter::load_into_cluster(given.to, **into);
+    progress.clear();
+    if (!loaded) return failure(loaded.error(), exit_code_of_export(loaded.error().fault));
+  }
   const std::string_view result = is_refused ? "refused" : given.dry_run ? "possible" : "exported";
   if (cluster.json()) {
     print_export_json(*report, result);
