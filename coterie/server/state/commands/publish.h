@@ -24,7 +24,7 @@ inline constexpr uint16_t count_subscribers = 17;
 inline constexpr uint16_t drop_subscribers = 18;  // args: a session (decimal)
 // Args: any key of a group, and a message for `event_claims_channel`, a shard channel. It has no other
 // effect. See server/connection/primaries/announcers.h.
-inline constexpr uint16_t claim_events = 1825;
+inline constexpr uint16_t claim_events = 19;
 }  // namespace number
 
 inline constexpr std::string_view event_claims_channel = "__coterie__:announcer";
