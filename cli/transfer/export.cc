@@ -165,6 +165,8 @@ int export_data(Arguments arguments) {
     return failure(one.error(), exit_no);
   auto into = into_flags.target(given.replace, seconds(static_cast<int64_t>(given.patience_s)));
   if (!into) return failure(into.error(), exit_code_for_login(into.error()));
+  if (*into && given.to.empty() && !given.dry_run)
+    return failure({Fault::invalid, "--into needs --to: the file that is loaded"}, exit_usage);
   if (const Result<void> fits = *into ? exporter::check_cluster(**into) : Result<void>(); !fits)
     return failure(fits.error(), exit_code_of_export(fits.error().fault));
 
