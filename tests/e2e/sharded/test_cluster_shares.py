@@ -135,6 +135,17 @@ class Events(SharesTest):
         self.assert_each_came_once(self.write_until(lambda: True, 0))
         wait_until(lambda: sum(int(re.search(r"\nexpired_keys:(\d+)", info)[1]) for info in self.at_all("INFO", "stats")) == 500, "the counts")
 
+    def test_claims_take_effect(self):
+        """A node repeats its claim every second until it does, so the logs would never come to rest."""
+        seen = []
+
+        def rests():
+            seen.append([group["applied"] for group in self.nodes[1].status("DIGEST")["group_digests"] if group["group"] > 1])
+            return len(seen) > 1 and seen[-1] == seen[-2]
+
+        wait_until(rests, "the logs to rest", step_s=2)
+        self.assertEqual(len(seen[-1]), 3)
+
     @long_test
     def test_while_slots_move_and_primaries_change(self):
         count = 0
