@@ -97,7 +97,8 @@ std::optional<std::string_view> body_of(std::string_view payload, uint16_t featu
   Reader in(payload);
   const std::string_view body = in.raw(payload.size() - version_bytes - checksum_bytes);
   uint64_t version = in.little_endian(version_bytes);
-  if (level_has(feature_level, Feature::redis_8_results))
+  // A payload does not name its family, so a version far beyond Valkey's belongs to none.
+  if (level_has(feature_level, Feature::redis_8_results) && version < version_of_valkey_9 + 10u)
     version = known_version(static_cast<uint16_t>(version));
   if (version == version_of_redis_8_10 && !predates(feature_level, Old::redis_results))
     version = version_of_redis_8_8;  // it only adds encodings
