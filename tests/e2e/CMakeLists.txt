@@ -34,14 +34,14 @@ foreach(path ${e2e_tests})
 endforeach()
 
 coterie_move_to_tier(long TESTS e2e.test_back_pressure e2e.test_defragmentation e2e.test_no_second_copy e2e.test_sharded_drill e2e.test_clone e2e.test_haproxy
-                     e2e.test_bench_production e2e.test_crowded_node)
+                     e2e.test_bench_production e2e.test_crowded_node e2e.test_from_sentinel)
 coterie_move_to_tier(soak TESTS e2e.test_torture e2e.test_long_work e2e.test_extreme_arguments e2e.test_stop)
 coterie_move_to_tier(pairs TESTS e2e.test_sharded_long_work)
 coterie_move_to_tier(soak TESTS e2e.test_bounded_loads)
 coterie_move_to_tier(course TESTS e2e.test_labs_for_real)
 # These keep a core busy.
 set_tests_properties(e2e.test_torture e2e.test_long_work e2e.test_extreme_arguments e2e.test_stop e2e.test_sharded_long_work e2e.test_crowded_node
-                     PROPERTIES PROCESSORS 2)
+                     e2e.test_search PROPERTIES PROCESSORS 2)
 # The longest of each tier begin first.
 set_tests_properties(e2e.test_back_pressure e2e.test_defragmentation e2e.test_no_second_copy e2e.test_tiering.long e2e.test_pipelines.long PROPERTIES COST 100)
 set_tests_properties(e2e.test_members e2e.test_backup e2e.test_import e2e.test_script_kill e2e.test_drill e2e.test_tiering e2e.test_tutorial e2e.test_users

@@ -314,6 +314,7 @@ class Sharded(ClusterTest):
             self.assertEqual(answer(node, "value", key=min(left))["text"], "v")
             self.assertIn(ask(node, "value", key=min(set(keys[:100]) - left))[0], (503, 504))
             dead.start()
+            cluster.wait_joined(dead)  # it has given its replica up, and the next kill needs its vote
             cluster.wait_ready().wait_settled()
             wait_for_users(dead)
 

@@ -13,7 +13,7 @@ import time
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ROOT, ClusterTest, free_ports, long_test, wait_for_growth, wait_until
+from harness import BINARY, PATIENCE_S, ROOT, ClusterTest, free_ports, wait_for_growth, wait_until
 
 PASSWORD, SENTINELS = "s3cret word", (26379, 26380, 26381)
 
@@ -51,7 +51,6 @@ class SentinelTest(ClusterTest):
         return {int(self.client(port).sentinel_get_master_addr_by_name("shop")[1]) for port in SENTINELS}
 
 
-@long_test
 class Guide(SentinelTest):
     def setUp(self):
         super().setUp()
@@ -133,7 +132,6 @@ class Guide(SentinelTest):
         print(f"{len(self.acknowledged)} writes; the application's two longest pauses were {pauses[-1]:.2f} s and {pauses[-2]:.2f} s")
 
 
-@long_test
 class Replaced(SentinelTest):
     def test_a_stand_in_that_comes_too_late_is_no_second_primary(self):
         self.primary.terminate()
