@@ -142,9 +142,9 @@ TEST(CommandTable, EveryDataCommandHasAFunctionAndALevelThatIsKnown) {
                       command->kind == CommandClass::blocking;
     const bool of_search =
         replay::first_level_of_command(command->name) == first_level_of(Old::search);
-    const bool step = command->kind == CommandClass::internal &&
-                      (of_search || command->name.starts_with("standby-") ||
-                       command->number == number::claim_events);
+    const bool step =
+        command->kind == CommandClass::internal &&
+        (of_search || command->name.starts_with("standby-") || command->name == "claim-events");
     EXPECT_EQ(command->run != nullptr, (data && !core) || step) << command->name;
     EXPECT_EQ(command_by_number(command->number), command);
     EXPECT_EQ(find_command(command->name),
