@@ -13,4 +13,5 @@ def with_program(variable, base):
 
 def load_tests(loader, tests, pattern):
     bases = (test_habits.OfTheStandIn, test_habits.InRedis, test_from_sentinel.Guide, test_from_sentinel.Replaced)
-    return unittest.TestSuite(loader.loadTestsFromTestCase(with_program(variable, base)) for variable in ("COTERIE_REDIS_8", "COTERIE_VALKEY") for base in bases)
+    cases = [with_program(variable, base) for variable in ("COTERIE_REDIS_8", "COTERIE_VALKEY") for base in bases]
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))

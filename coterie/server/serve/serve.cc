@@ -10,9 +10,7 @@
 #include <vector>
 
 #include <fmt/format.h>
-#include <unistd.h>
 
-#include "coterie/server/compression/zstd_codec.h"
 #include "coterie/server/connection/commands/status_json.h"
 #include "coterie/server/connection/hub.h"
 #include "coterie/server/encryption/key_source.h"
@@ -36,6 +34,7 @@
 #include "coterie/server/serve/node_audit.h"
 #include "coterie/server/serve/node_monitor.h"
 #include "coterie/server/serve/node_tokens.h"
+#include "coterie/server/serve/part_options.h"
 #include "coterie/server/serve/port_filters.h"
 #include "coterie/server/serve/process_memory.h"
 #include "coterie/server/serve/protection_keeper.h"
@@ -57,8 +56,6 @@ constexpr int exit_software = 70;      // EX_SOFTWARE: this build would compute 
 constexpr int exit_input_output = 74;  // EX_IOERR
 constexpr int exit_try_later = 75;     // EX_TEMPFAIL: an address or a name is not there yet
 constexpr int exit_config = 78;  // EX_CONFIG: too few files, too little memory, or a safeguard less
-constexpr uint64_t small_segment_bytes = 1u << 20;
-constexpr uint64_t plenty_of_descriptors = 16'384;
 constexpr Duration end_patience = milliseconds(500);  // for the last replies to leave
 
 int exit_code_of(Fault fault) {
@@ -85,74 +82,6 @@ const char* fsync_name(store::FsyncMode mode) {
       return "no";
   }
   return "?";
-}
-
-world::NetOptions net_options(const ServeOptions& options, const world::DescriptorShares& shares) {
-  world::NetOptions net;
-  net.disk.open_files_max = shares.files;
-  if (shares.value_files > 0) net.disk.random_files_max = shares.value_files;
-  net.disk.batches_reads = options.io_uring;
-  net.disk.direct_io = options.direct_io && options.fsync == store::FsyncMode::always;
-  net.peers.unidentified_max = std::max(static_cast<int>(shares.peers_unidentified), 2);
-  net.peers.attempt_timeout = std::max(net.peers.attempt_timeout, options.election_timeout * 2);
-  net.peers.silent_timeout = std::max(net.peers.silent_timeout, options.election_timeout * 4);
-  net.self = options.node;
-  for (const auto& [node, address] : options.cluster) net.nodes[node] = address.text();
-  for (const auto& [node, address] : options.peer_routes) net.routes[node] = address.text();
-  if (options.peer_listen) net.listen = options.peer_listen->text();
-  net.may_listen_beyond_loopback = options.peers_may_be_remote;
-  net.peer_tls = {.credentials = options.peer_credentials, .optional = options.peer_tls_optional};
-  net.data_dir = options.data;
-  net.compression = options.peer_compression && !options.zone.empty();
-  net.log.level = options.log_level;
-  net.log.format =
-      options.log_format == LogFormat::json ? world::LogFormat::json : world::LogFormat::text;
-  return net;
-}
-
-node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
-  node::NodeOptions node;
-  node.node = options.node;
-  for (const auto& [id, address] : options.cluster) node.named[id] = address.text();
-  if (options.cluster.empty()) node.named[options.node] = "";
-  node.peer_address = node.named[options.node];
-  node.default_peer_address = options.default_peer_address;
-  node.joins = options.join != nullptr || options.awaits_cluster;
-  node.claim_patience = claim_patience_of(options);
-  node.process_id = getpid();
-  node.zone = options.zone;
-  node.fingerprint = state::behaviour_fingerprint();
-  node.log.fsync = options.fsync;
-  node.log.keys = options.keys;
-  node.log.reuse_secret = static_cast<uint32_t>(entropy) | 1;
-  node.log.wide_sectors = true;
-  // Tests start many stand-ins, and wait for each.
-  const StandIn stand_in = options.node_parameters.stand_in;
-  if (stand_in != StandIn::no) node.log.first_segment_bytes_max = small_segment_bytes;
-  // Each of its segments takes a descriptor.
-  if (stand_in == StandIn::temporary && world::raise_descriptor_limit() >= plenty_of_descriptors)
-    node.log.segment_bytes = small_segment_bytes;
-  node.log.reserve_bytes = store::reserve_for_segments(node.log.segment_bytes);
-  node.replica.codec = &compression::zstd_codec();
-  node.replica.tiering.on = options.tiering;
-  node.replica.tiering.accepts_loss = options.accepts_lost_values;
-  node.replica.tiering.cache_bytes = options.tiering_cache_bytes;
-  node.replica.tiering.halt = [](const state::ValueName&, const std::string& reason) -> Payload {
-    std::fprintf(stderr, "coterie serve: %s\n", reason.c_str());
-    std::_Exit(exit_input_output);
-  };
-  node.replica.may_have_promised_leases = true;
-  node.asks_for_detours = true;
-  node.distant_from = node::usual_distant_from;
-  node.replica.snapshot_replay_time = seconds(1);
-  node.replica.scrub_pause = seconds(60);
-  node.replica.raft.witness = options.witness;
-  node.accepts_damaged_backlog = options.accepts_damaged_backlog;
-  node.accepts_differences = options.accepts_differences;
-  node.replica.request_timeout = options.request_timeout;
-  node.replica.raft.tolerated_silence = options.tolerated_silence;
-  node::set_election_timeout(node.replica.raft, options.election_timeout);
-  return node;
 }
 
 // One node of this process, from its parts to its end.
