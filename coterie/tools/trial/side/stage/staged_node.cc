@@ -16,8 +16,10 @@ namespace {
 // The ACL file and the configuration file, of which only the changed parameters are told.
 void give_staged_files(StagedMachine& machine, server::Settings& settings) {
   server::AclFile& file = settings.acl_file;
-  if (!file.path.empty()) file.text_at_start = machine.acl_file;
-  file.read = [&machine]() -> Result<std::string> { return machine.acl_file; };
+  if (!file.path.empty()) {
+    file.text_at_start = machine.acl_file;
+    file.read = [&machine]() -> Result<std::string> { return machine.acl_file; };
+  }
   file.write = [&machine](std::string_view text) -> Result<void> {
     machine.acl_file = text;
     machine.told += fmt::format("saved {}; ", text);
