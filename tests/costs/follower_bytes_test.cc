@@ -303,10 +303,10 @@ TEST_P(FollowerBytes, AreAtMostTenTimesThoseOfRedis) {
 
 INSTANTIATE_TEST_SUITE_P(Servers, FollowerBytes,
                          ::testing::Values(Oracle::debian, Oracle::redis_8, Oracle::valkey),
-                         [](const auto& info) {
-                           return info.param == Oracle::debian    ? "Redis7"
-                                  : info.param == Oracle::redis_8 ? "Redis8"
-                                                                  : "Valkey";
+                         [](const auto& server) {
+                           return server.param == Oracle::debian    ? "Redis7"
+                                  : server.param == Oracle::redis_8 ? "Redis8"
+                                                                    : "Valkey";
                          });
 
 }  // namespace
