@@ -69,7 +69,7 @@ Admission refused_as_unknown(Client& client, Words words) {
 }
 
 // Also for the commands within ONCE, FENCE and EVENTUAL. Returns the part of `words` that begins with a
-// name which no longer exists, or nothing.
+// name which is renamed or removed, or nothing.
 Words undo_renaming(const Services& services, Words& words,
                     std::vector<std::string_view>& renamed) {
   const std::string& own = services.settings().renamed_commands;
