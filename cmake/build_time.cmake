@@ -11,12 +11,12 @@ set(COTERIE_HOT_LIST ${CMAKE_CURRENT_LIST_DIR}/hot_sources.txt CACHE FILEPATH "t
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${COTERIE_HOT_LIST})
 file(STRINGS ${COTERIE_HOT_LIST} COTERIE_HOT_SOURCES REGEX "^[^#]")
 # The profile covers only these folders. The others move bulk data, generate load or run experiments, and are always optimized.
-set(COTERIE_PROFILED_FOLDERS "^(cli|coterie/(os|server|client/(balance|functions|http|recipes)|operate/(certs|object_store)|tools/(picture|torture|trial|workload)))/")
+set(COTERIE_PROFILED_FOLDERS "^(cli|coterie/(os|server|client/(balance|functions|http|recipes)|operate/(certs|object_store)|tools/(picture|rehearsal|torture|trial|workload)))/")
 # Outside those folders, these are not on the path of bulk data. It is a list, because CMake allows only nine groups in one expression.
 set(COTERIE_UNHURRIED_SOURCES "^coterie/client/(address_race|call_plan|client|dialer|dispatcher.*|login|node_view|once_writer|redis_url.*|router|warning)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/operate/backup/(chains|find|key_change|later_users|moment|node_finder|points|retention)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/operate/import/(aof_manifest|lineage|settings|source_files|users)\\.cc$")
-list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/operate/standby/(cluster_link|roles)\\.cc$")
+list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/operate/standby/(cluster_link|lost_writes|partners|roles|staged_round)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/data/pipe/(.*/)?(checkpoint|csv_header|earlier_rules|folder_files|input_file|restart|statements|table)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/data/mapreduce/(child|driver|environment|fingerprint|job.*|journal|.*_engine|scheduler|task_loop)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/tools/checker/(.*/)?(consistency|explain|notation|serialization|timeline)\\.cc$")

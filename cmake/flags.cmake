@@ -89,6 +89,11 @@ elseif(COTERIE_PROFILE)
   message(FATAL_ERROR "COTERIE_PROFILE takes generate or use")
 endif()
 
+# fmt forces its packing of arguments inline, which without optimization takes a kilobyte for each list of types.
+if(COTERIE_QUICK)
+  add_compile_definitions(FMT_INLINE=inline)
+endif()
+
 # What `coterie up`, INFO and `coterie bench` call this build.
 if(COTERIE_SANITIZE OR COTERIE_PROFILE STREQUAL "generate" OR NOT CMAKE_BUILD_TYPE MATCHES "^(Release|RelWithDebInfo|MinSizeRel)$")
   set(COTERIE_BUILD_KIND debug)

@@ -80,7 +80,7 @@ struct NodeReport {
   // Its clock minus ours, give or take `clock_error`.
   Duration clock_offset{}, clock_error{};
   std::optional<Duration> log_time_offset;  // its log time minus our clock
-  std::optional<Duration> standby_lag;      // none: no standby. Negative: no copy has ended
+  std::string copies;                       // as client::NodeView::copies
   std::optional<Duration> import_silence;   // none: no import is unfinished
   uint64_t clients = 0, clients_max = 0;
   std::string memory_level;

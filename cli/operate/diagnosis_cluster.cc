@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/operate/copy_facts.h"
 #include "cli/operate/diagnosis.h"
 #include "coterie/server/node/messages/gateway.h"
 
@@ -48,8 +49,9 @@ class ClusterJudge {
     run("erasure", &ClusterJudge::erasure);
     for (Finding& finding : judge_indexes(cluster_)) findings_.push_back(std::move(finding));
     run("eventual", &ClusterJudge::backlogs);
-    for (Finding& finding : judge_imports(leader_ != nullptr ? *leader_ : *answered_.front()))
-      findings_.push_back(std::move(finding));
+    const NodeReport& best = leader_ != nullptr ? *leader_ : *answered_.front();
+    findings_.append_range(judge_imports(best));
+    findings_.append_range(judge_copies(best.copies, cluster_.now));
     for (Finding& finding : judge_shards(cluster_)) findings_.push_back(std::move(finding));
     for (Finding& finding : judge_work(cluster_)) findings_.push_back(std::move(finding));
     return std::move(findings_);
@@ -513,7 +515,8 @@ class ClusterJudge {
     }
     if (!verified) {
       warn(0, made ? "no backup has been verified" : "no backup is recorded",
-           "Run `coterie backup`, and then `coterie backup verify` with --url");
+           "Give the nodes --backup-to, or run `coterie backup` and then `coterie backup verify` "
+           "with --url");
       return "";
     }
     const Duration age = std::max(Duration{}, since(*verified));

@@ -1,4 +1,4 @@
-// Judges an unfinished import, and the lag of a standby cluster. See diagnosis.h.
+// Judges an unfinished import. See diagnosis.h.
 #include <fmt/format.h>
 
 #include "cli/operate/diagnosis.h"
@@ -23,18 +23,9 @@ Finding finding_of_import(Duration silence) {
       "Run `coterie import` again, or give it up with COTERIE IMPORT END"};
 }
 
-Finding finding_of_standby(Duration lag) {
-  const std::string text =
-      lag.ns < 0 ? "this standby cluster has not finished its first copy"
-                 : fmt::format("this standby cluster is {} behind its primary", time_in_words(lag));
-  if (lag.ns >= 0 && lag <= seconds(60)) return {Severity::ok, "standby", text};
-  return {Severity::warning, "standby", text, "Start `coterie standby follow`, or read its output"};
-}
-
 }  // namespace
 
 std::vector<Finding> judge_imports(const NodeReport& node) {
-  if (node.standby_lag) return {finding_of_standby(*node.standby_lag)};
   if (node.import_silence) return {finding_of_import(*node.import_silence)};
   return {};
 }

@@ -208,12 +208,21 @@ TEST_F(ClusterDiagnosis, AnImportThatIsSilent) {
 }
 
 TEST_F(ClusterDiagnosis, AStandbyThatIsBehind) {
-  node(1).standby_lag = seconds(60);
-  EXPECT_THAT(found(), IsEmpty());
-  node(1).standby_lag = seconds(61);
-  EXPECT_THAT(found(), ElementsAre("warning standby"));
-  node(1).standby_lag = milliseconds(-1);
+  for (const char* form : {R"({{"standby":{{"until_ms":{}}}}})", R"({{"copied_until_ms":{}}})"}) {
+    node(1).copies = fmt::format(fmt::runtime(form), cluster.now.ms - 60'000);
+    EXPECT_THAT(found(), IsEmpty());
+    node(1).copies = fmt::format(fmt::runtime(form), cluster.now.ms - 61'000);
+    EXPECT_THAT(found(), ElementsAre("warning standby"));
+  }
+  node(1).copies = R"({"standby":{"until_ms":0}})";
   EXPECT_THAT(said(), HasSubstr("first copy"));
+}
+
+TEST_F(ClusterDiagnosis, AJobThatFails) {
+  node(1).copies =
+      R"({"jobs":{"backup":{"node":2,"problem":""},"standby":{"node":3,"problem":"x"}}})";
+  EXPECT_THAT(found(), ElementsAre("warning jobs"));
+  EXPECT_THAT(said(), HasSubstr("the standby job on node 3 is failing: x"));
 }
 
 class ShardDiagnosis : public ClusterDiagnosis {

@@ -12,6 +12,7 @@
 #include "cli/operate/examine.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
+#include "coterie/client/node_view.h"
 
 namespace coterie::cli {
 
@@ -74,6 +75,7 @@ struct NodeAnswer {
   ReportedFields fields;
   std::vector<ReportedFields> members, group_digests;
   std::optional<ShardFacts> shards;
+  std::string copies;
   WallTime asked_at, answered_at;  // of INFO, by our clock
 };
 
@@ -117,6 +119,7 @@ Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
   boost::system::error_code error;
   const boost::json::value status = boost::json::parse(text, error);
   if (status.is_object()) answer.fields.add_json(status.get_object());
+  if (const auto view = client::parse_view(text)) answer.copies = view->copies;
   if (answer.fields.number("id") == 0)
     return fail(Fault::corrupt,
                 answer.url.address() + " does not answer as a node of Coterie does");
@@ -213,9 +216,7 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
     node.import_silence =
         milliseconds(fields.time("import_silent_ms", 1'000).value_or(WallTime{}).ms);
   }
-  if (!fields.text("standby_of").empty())
-    node.standby_lag = milliseconds(
-        std::clamp<int64_t>(fields.number<int64_t>("standby_lag_ms"), -1, int64_t{1} << 40));
+  node.copies = answer.copies;
   node.clients = fields.number("connected_clients");
   node.clients_max = fields.number("maxclients");
   node.memory_level = fields.text("memory_level");

@@ -1,5 +1,6 @@
 // coterie status: every node's own view of the cluster.
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <string>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "cli/common/leader.h"
 #include "cli/common/login_flags.h"
 #include "cli/common/terminal.h"
+#include "cli/operate/copy_facts.h"
 #include "cli/operate/shard_facts.h"
 #include "cli/operate/view_print.h"
 #include "cli/subcommands.h"
@@ -59,6 +61,23 @@ std::string shard_lines(const ShardFacts& shards, const Style& style) {
                        }));
   }
   for (const std::string& work : shards.pending) text += work + "\n";
+  return text;
+}
+
+// As the leader sees them, or else any node.
+std::string copies_in(const client::ClusterView& view) {
+  std::string copies;
+  for (const client::NodeView& node : view.nodes) {
+    if (node.alive && (copies.empty() || node.id == view.leader)) copies = node.copies;
+  }
+  return copies;
+}
+
+std::string copy_lines(const std::string& copies, const Style& style) {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  std::string text;
+  for (const Finding& finding : judge_copies(copies, {now / std::chrono::milliseconds(1)}))
+    text += finding.severity == Severity::ok ? finding.text + "\n" : style.red(finding.text + "\n");
   return text;
 }
 
@@ -140,6 +159,11 @@ int status(Arguments arguments) {
   std::string text = as_json ? view_json(*view) + "\n" : view_table(*view, is_terminal(stdout));
   if (shards && as_json) text.insert(text.rfind('}'), ",\"shards\":" + shards->json);
   if (shards && !as_json) text += shard_lines(*shards, Style(is_terminal(stdout)));
+  if (const std::string copies = copies_in(*view); !as_json) {
+    text += copy_lines(copies, Style(is_terminal(stdout)));
+  } else if (!copies.empty()) {
+    text.insert(text.rfind('}'), "," + copies.substr(1, copies.size() - 2));
+  }
   std::fputs(text.c_str(), stdout);
   if (only_ready) return view->nodes[0].ready && !view->nodes[0].draining ? exit_done : exit_no;
   return view->degraded() || (shards && !shards->troubles().empty()) ? exit_no : exit_done;

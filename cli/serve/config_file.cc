@@ -118,9 +118,9 @@ Result<std::string> as_cluster(const toml::table& table, const std::string& path
 Result<std::string> text_of_setting(std::string_view name, const toml::node& node,
                                     const std::string& path, const std::string& place) {
   if (name == cluster_key && node.is_table()) return as_cluster(*node.as_table(), path);
-  if (const toml::array* urls = node.as_array(); urls != nullptr &&
-                                                 (name == "join" || name == "listen") &&
-                                                 urls->is_homogeneous<std::string>()) {
+  if (const toml::array* urls = node.as_array();
+      urls != nullptr && (name == "join" || name == "listen" || name == "standby-of") &&
+      urls->is_homogeneous<std::string>()) {
     std::string all;
     for (const toml::node& url : *urls) all += url.as_string()->get() + ",";
     return all;

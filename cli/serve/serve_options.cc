@@ -13,6 +13,7 @@
 #include "cli/common/files.h"
 #include "cli/operate/own_node.h"
 #include "cli/serve/encryption_options.h"
+#include "cli/serve/job_options.h"
 #include "cli/serve/join_options.h"
 #include "cli/serve/limit_options.h"
 #include "cli/serve/listen_options.h"
@@ -110,7 +111,7 @@ Result<void> parse_timeouts(const ServeSettings& settings, server::ServeOptions&
 // As typed or written, but for what means nothing: blanks around a value, capital letters in a
 // word.
 ServeSettings without_slips(ServeSettings settings) {
-  for (std::string ServeSettings::*value :
+  for (std::string ServeSettings::* value :
        {&ServeSettings::node, &ServeSettings::listen, &ServeSettings::http, &ServeSettings::fsync,
         &ServeSettings::request_timeout, &ServeSettings::election_timeout,
         &ServeSettings::maxclients, &ServeSettings::io_threads, &ServeSettings::io_uring,
@@ -118,7 +119,7 @@ ServeSettings without_slips(ServeSettings settings) {
         &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
         &ServeSettings::set_aside_when_removed})
     settings.*value = without_blanks(settings.*value);
-  for (std::string ServeSettings::*word :
+  for (std::string ServeSettings::* word :
        {&ServeSettings::http, &ServeSettings::fsync, &ServeSettings::disk_io,
         &ServeSettings::io_uring, &ServeSettings::log_level, &ServeSettings::log_format,
         &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
@@ -442,6 +443,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   COTERIE_CHECK(parse_user_options(settings, options));
   COTERIE_CHECK(check_exposure(settings, options));
   COTERIE_CHECK(parse_encryption(settings, options));
+  COTERIE_CHECK(parse_job_options(settings, options));
   return options;
 }
 

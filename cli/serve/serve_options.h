@@ -107,6 +107,12 @@ struct ServeSettings {
   std::string key_browser = "no";
   std::string audit_log;
   std::string audit_accept_loss = "false";
+  std::string backup_to;
+  std::string backup_retain;
+  std::string backup_verify_every;  // empty: 1d
+  std::string backup_key_file;
+  std::string backup_key_command;
+  std::string standby_of;
   std::string personality = "any";
   std::string sentinel_name = "mymaster";
   std::string log_level = "info";
@@ -120,7 +126,7 @@ struct ServeSettings {
 // A name, the member it sets, and what the help says of it.
 struct ServeSetting {
   const char* name;
-  std::string ServeSettings::*member;
+  std::string ServeSettings::* member;
   const char* value;
   const char* help;
   const char* heading = nullptr;  // of the section of the help that begins with this setting

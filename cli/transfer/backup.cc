@@ -11,6 +11,7 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
+#include "cli/transfer/supervision.h"
 #include "coterie/base/text/losses.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/operate/backup/cluster_source.h"
@@ -121,7 +122,7 @@ Result<backup::BackupOptions> backup_options(const Flags& flags, const BackupWis
 
 void catch_backup_signals() {
   catch_stop_signals();
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = [](int) { stop_requests.reload = true; };
   action.sa_flags = SA_RESTART;
   ::sigaction(SIGHUP, &action, nullptr);
@@ -243,7 +244,9 @@ int back_up(Arguments arguments) {
   declare_backup_flags(flags, wishes);
   const BackupKeyFlags key_flags(flags);
   const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
+  Supervision supervision(flags);
   if (const auto code = flags.parse(arguments)) return *code;
+  supervision.begin();
   auto options = backup_options(flags, wishes);
   if (!options) return wrong_backup_flags(backup_command, options.error().message, cluster.json());
   // Standard output may be taken by the backup itself.
@@ -255,6 +258,7 @@ int back_up(Arguments arguments) {
   const auto keys = key_flags.read();
   if (!keys) return report_failure(backup_command, keys.error(), json_errors);
   options->keys = *keys;
+  options->health = std::bind_front(&Supervision::report, &supervision);
   backup::ClusterSource source(*urls, &stop_requests);
   if (wishes.continuous) {
     catch_backup_signals();

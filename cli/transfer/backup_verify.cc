@@ -4,10 +4,12 @@
 
 #include <boost/json.hpp>
 #include <fmt/format.h>
+#include <sys/resource.h>
 
 #include "cli/common/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/transfer/backup_flags.h"
+#include "cli/transfer/supervision.h"
 #include "coterie/operate/backup/cluster_source.h"
 #include "coterie/operate/backup/node_finder.h"
 #include "coterie/operate/backup/stream.h"
@@ -133,11 +135,14 @@ int verify_backup(Arguments arguments) {
   const BackupKeyFlags key_flags(flags);
   ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   cluster.set_harmful(false);
+  Supervision supervision(flags);
   flags.epilogue(
       "Only with --url is a cluster contacted: it records the time of the verified backup. The "
       "exit "
       "code is 65 if a chain is damaged.");
   if (const auto code = flags.parse(arguments)) return *code;
+  supervision.begin();
+  if (supervision.is_on()) ::setpriority(PRIO_PROCESS, 0, 10);
   const bool json = cluster.json();
   if (from.empty()) return wrong_backup_flags(verify_command, "name the backup with --from", json);
   if (backup::is_stream(from) && flags.given("--chain")) {
@@ -176,6 +181,10 @@ int verify_backup(Arguments arguments) {
   if (!recorded) {
     fmt::print(stderr, "{}: the cluster has not recorded the verification: {}\n", verify_command,
                recorded.error().message);
+  }
+  if (!ok && supervision.is_on()) {
+    const auto last = std::ranges::find_if(all->rbegin(), all->rend(), &Verified::fails);
+    fmt::print(stderr, "{}\n", last->verdict.problems.front());
   }
   if (!ok) return exit_data;
   // Whoever names a cluster wants to know that this is a backup of it.

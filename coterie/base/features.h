@@ -33,6 +33,8 @@ enum class Feature : uint16_t {
   erased_names = 19,
   lone_lost_values = 19,
   converted_remains = 19,  // the memory credit, and resources of FENCE that were kept by name
+  jobs = 19,               // the state says which node runs a job, and a job has a user of its own
+  promotions = 19,         // a cluster remembers its last promotion, and a primary its standby
 };
 
 // The features up to the baseline. Only stored data can lack them, so a branch such as

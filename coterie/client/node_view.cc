@@ -61,6 +61,12 @@ NodeView view_from(const json::object& object) {
   view.connected = flag(object, "connected") || !object.contains("connected");
   view.state_digest = text(object, "state_digest");
   if (const auto* shards = object.if_contains("shards")) view.shards = json::serialize(*shards);
+  json::object copies;
+  for (const char* name : {"standby", "copied_until_ms", "jobs"}) {
+    const json::value* value = object.if_contains(name);
+    if (value != nullptr && !value->is_bool()) copies[name] = *value;
+  }
+  if (!copies.empty()) view.copies = json::serialize(copies);
   return view;
 }
 

@@ -41,6 +41,8 @@ struct NodeView {
   std::string shards{};  // the object `shards` of its status, as JSON; empty: it is not sharded
   bool standby = false;  // of a member: it holds data groups, but has no vote in the control group
   bool witness = false;  // of a member: it votes, but serves no clients
+  // The fields `standby`, `copied_until_ms` and `jobs` of its status, as a JSON object; empty: it has none
+  std::string copies{};
 };
 
 struct ClusterView {

@@ -207,7 +207,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The standby cluster {{ $labels.job }} is behind its primary"
-          description: "Start `coterie standby follow`, or read its output. `coterie standby status` says how far it has come."
+          description: "`coterie status` shows its job, and `coterie standby status` says how far it has come."
+
+      - alert: CoterieStandbyMissing
+        expr: time() - (max by (job) (coterie_standby_copied_timestamp_seconds) > 0) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby of {{ $labels.job }} was last up to date {{ $value | humanizeDuration }} ago"
+          description: "Look at the standby cluster. If it is gone for good, run `coterie standby forget`."
+
+      - alert: CoterieJobFailing
+        expr: min by (job, kind) (coterie_job_failing) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.kind }} job of {{ $labels.job }} is failing"
+          description: "`coterie status` says why."
 
       - alert: CoterieEventualBacklog
         expr: coterie_eventual_backlog_age_seconds > 0.25 * 3600

@@ -17,5 +17,5 @@ foreach(path ${tests})
     ENVIRONMENT "COTERIE_ENGINES=${COTERIE_ENGINES};NODE_PATH=${CMAKE_CURRENT_BINARY_DIR}/node_modules")
 endforeach()
 set_tests_properties(frameworks.test_cluster_port frameworks.test_node frameworks.test_secured frameworks.test_sharded frameworks.test_search_libraries
-  frameworks.test_cluster_clients frameworks.test_fixtures frameworks.test_there_and_back PROPERTIES FIXTURES_REQUIRED node_modules)
+  frameworks.test_cluster_clients frameworks.test_fixtures frameworks.test_there_and_back frameworks.test_year PROPERTIES FIXTURES_REQUIRED node_modules)
 set_tests_properties(frameworks.test_celery PROPERTIES TIMEOUT 900)  # it works off a large backlog

@@ -89,8 +89,9 @@ Section shards() {
   return {
       "Shards",
       "",
-      {{"going back to an unsharded cluster", "not possible",
-        "it can shrink to one data group, or be restored from a backup",
+      {{"going back to an unsharded cluster", "not in place",
+        "[switch to an unsharded standby](../operate/sharding.md#undo-sharding), or shrink to one "
+        "data group",
         "Shards.test_the_last_group"},
        {"sharding during an import", "not possible", "", "Settings.test_sharding_during_an_import"},
        {"data groups",
@@ -182,7 +183,8 @@ Section transfers() {
         "RedisDirectives.AreRefusedWithTheirPlaceAndWithoutTheirValue"},
        {"sharding a [standby cluster](../operate/standby.md) for the first time", "not possible",
         "shard it before `coterie standby create`", "Following.test_mistakes_change_nothing"},
-       {"a standby of a standby", "not possible", "a primary can have several standbys",
+       {"a standby of a standby", "not possible",
+        "a primary can have several standbys, and warns only when all are behind",
         "Following.test_mistakes_change_nothing"},
        {"Redis servers that [follow](../operate/followers.md) one node",
         count(server::SyncClients::sync_clients_max), "", "Settings.test_followers"},

@@ -8,6 +8,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/encryption/cryptography.h"
+#include "coterie/tools/rehearsal/rehearsals.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/plan/plan_features.h"
@@ -97,6 +98,20 @@ TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
     options.focus = focus;
     const auto failure = hunt(mutant, seeds, options);
     EXPECT_THAT(failure ? failure->reason : "", ::testing::ContainsRegex(reason)) << mutant;
+  }
+}
+
+TEST(EverythingMutants, ThatRehearsalsFind) {
+  for (const auto& [mutant, rehearse, reason] :
+       {std::tuple("standby-half-round-looks-whole", rehearsal::rehearse_standby, "generations"),
+        {"standby-stages-nothing", rehearsal::rehearse_standby, "generations"},
+        {"standby-promoted-within-a-round", rehearsal::rehearse_standby, "generations|lost writes"},
+        {"standby-leaves-two-primaries", rehearsal::rehearse_standby, "goes on taking writes"}}) {
+    ASSERT_TRUE(choose_mutant(mutant));
+    std::optional<std::string> wrong;
+    for (uint64_t seed = 1; seed <= 100 && !wrong; ++seed) wrong = rehearse(seed);
+    choose_mutant("");
+    EXPECT_THAT(wrong.value_or(""), ::testing::ContainsRegex(reason)) << mutant;
   }
 }
 

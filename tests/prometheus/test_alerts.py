@@ -186,6 +186,14 @@ class Faults(ClusterTest):
         self.fires("StandbyBehind")
         client.execute_command("COTERIE IMPORT END owner")
         self.silent("StandbyBehind")
+        client.execute_command("COTERIE BACKUP RECORD STANDBY 1")
+        self.fires("StandbyMissing")
+        self.coterie("standby", "forget")
+        self.silent("StandbyMissing")
+        self.victim.restart("--backup-to", "/dev/null/backup")
+        self.fires("JobFailing")
+        self.victim.restart().wait_ready()
+        self.silent("JobFailing")
 
     def drain(self):
         self.silent("NodeLeftDrained")

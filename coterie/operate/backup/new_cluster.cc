@@ -21,6 +21,7 @@
 #include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/revision_skip.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::backup {
@@ -63,6 +64,10 @@ Result<state::State> for_new_cluster(const state::State& restored, WallTime now)
   data.settings.drains = {};
   data.settings.pause_mode = data.settings.pause_until_ms = 0;
   data.settings.backups = {};
+  data.settings.backup_job = data.settings.standby_job = data.settings.promotion = "";
+  data.settings.standby_until_ms = 0;
+  data.keyspace.erase(state::staged_round_db, state::KeyPlace(state::staged_round_key),
+                      data.now_ms);
   // Half an import is no more complete for having been restored.
   if (data.current_import != nullptr && !data.current_import->is_alone)
     data.current_import = nullptr;

@@ -117,7 +117,11 @@ class ScratchFile final : public state::ValueStorage {
   std::map<uint64_t, std::vector<uint64_t>> free_;  // offsets, by room_for_record()
 };
 
+constinit bool stores_all_values = false;
+
 }  // namespace
+
+void keep_all_values_in_scratch_file() { stores_all_values = true; }
 
 std::shared_ptr<state::StoredValues> scratch_values() {
   thread_local std::weak_ptr<state::StoredValues> shared;  // the keys of groups may be merged
@@ -126,8 +130,9 @@ std::shared_ptr<state::StoredValues> scratch_values() {
   shared = values;
   values->limits = {.cache_bytes = 8u << 20,
                     .cache_bytes_max = 16u << 20,
-                    .unstored_bytes_max = 8u << 20,
+                    .unstored_bytes_max = (stores_all_values ? 32u : 8u) << 20,
                     .changing_bytes_max = 64u << 20};
+  values->ignores_tiering = stores_all_values;
   return values;
 }
 

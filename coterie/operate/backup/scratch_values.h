@@ -11,4 +11,8 @@ namespace coterie::backup {
 
 std::shared_ptr<state::StoredValues> scratch_values();
 
+// From now on this also holds for a cluster without tiering, beyond the first 32 MiB, so that only the keys and
+// small values take memory. REQUIRES: no state has been loaded
+void keep_all_values_in_scratch_file();
+
 }  // namespace coterie::backup

@@ -169,6 +169,7 @@ Result<void> Shipper::run() {
   continuous_ = true;
   COTERIE_CHECK(connect());
   COTERIE_CHECK(round());
+  options_.health("");
   std::string failure;
   Instant failed_at, remind_at;
   Duration refused_for;  // since the last round that succeeded
@@ -176,6 +177,7 @@ Result<void> Shipper::run() {
     source_.wait(pause);
     if (source_.stopping()) break;
     const Result<void> done = attempt();
+    options_.health(done ? "" : done.error().message);
     if (done) {
       if (!std::exchange(failure, {}).empty()) options_.note("the backup is up to date again");
       pause = options_.interval;

@@ -31,6 +31,8 @@ struct BackupOptions {
   Duration patience = seconds(30);  // of a continuous backup with failures that do not pass
   uint64_t segment_bytes = 16u << 20;
   std::function<void(const std::string&)> note = [](const std::string&) {};
+  // After each round of a continuous backup: what is wrong, or nothing.
+  std::function<void(const std::string&)> health = [](const std::string&) {};
   // Called often, with the bytes that have been received of a snapshot or of the log.
   std::function<void(std::string_view what, uint64_t bytes)> progress = [](auto, auto) {};
   std::vector<GroupId> left_out = {};  // if any, the backup is a snapshot of the other groups

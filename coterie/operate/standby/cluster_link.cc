@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/text/readable.h"
-#include "coterie/operate/import/connection.h"
 #include "coterie/operate/import/values.h"
+#include "coterie/server/state/text/numbers.h"
 
 namespace coterie::standby {
 
@@ -25,6 +25,11 @@ Role role_in(const resp::Value& reply) {
   role.is_empty =
       fields["keys"].integer + fields["libraries"].integer == 0 && fields["source"].text.empty();
   role.time_ms = fields["time-ms"].integer;
+  role.keys = static_cast<uint64_t>(fields["keys"].integer);
+  role.used_bytes = static_cast<uint64_t>(fields["used-bytes"].integer);
+  role.limit_bytes = static_cast<uint64_t>(fields["limit-bytes"].integer);
+  if (fields.contains("promotion"))
+    role.promotion = state::Promotion::parse(fields["promotion"].text);
   if (!fields.contains("standby-owner")) return role;
   role.primary = fields["source"].text;
   role.owner = fields["standby-owner"].text;
@@ -76,13 +81,53 @@ Result<resp::Value> ClusterLink::ask_once(std::span<const std::string_view> word
   return named(error);
 }
 
-Result<resp::Value> ClusterLink::ask(std::span<const std::string_view> words) {
+Result<resp::Value> ClusterLink::with_retries(const std::function<Result<resp::Value>()>& attempt) {
   for (const Instant deadline = source_.now() + patience_;; source_.wait(retry_pause)) {
-    Result<resp::Value> reply = ask_once(words);
+    Result<resp::Value> reply = attempt();
     if (reply || reply.error().fault != Fault::timed_out || source_.now() >= deadline ||
         source_.stopping())
       return reply;
   }
+}
+
+Result<resp::Value> ClusterLink::ask(std::span<const std::string_view> words) {
+  return with_retries([&] { return ask_once(words); });
+}
+
+Result<importer::InfoFields> ClusterLink::info() {
+  const std::string_view words[] = {"INFO", "persistence"};
+  COTERIE_TRY(reply, ask_once(words));
+  return importer::info_fields(reply.text);
+}
+
+Result<size_t> ClusterLink::request_bytes_max() {
+  const std::string_view words[] = {"CONFIG", "GET", "client-query-buffer-limit"};
+  COTERIE_TRY(reply, ask_once(words));
+  uint64_t bytes = 0;
+  if (reply.elements.size() == 2 && state::parse_unsigned(reply.elements[1].text, bytes))
+    return bytes;
+  return named({Fault::corrupt, "it does not tell the size of its largest request"});
+}
+
+Result<void> ClusterLink::record_standby(int64_t until_ms) {
+  const std::string time = std::to_string(until_ms);
+  const std::string_view words[] = {"COTERIE", "BACKUP", "RECORD", "STANDBY", time};
+  COTERIE_CHECK(ask_once(words));
+  return {};
+}
+
+// All three requests must go through one connection.
+Result<std::optional<std::string>> ClusterLink::first_staged() {
+  const std::string db = std::to_string(state::staged_round_db);
+  const std::string_view allow[] = {"COTERIE", "IMPORT", "READ"}, select[] = {"SELECT", db},
+                         read[] = {"LINDEX", state::staged_round_key, "0"};
+  COTERIE_TRY(reply, with_retries([&]() -> Result<resp::Value> {
+                COTERIE_CHECK(ask_once(select));
+                // A node of 0.5 hides nothing, and does not know this.
+                if (auto allowed = ask_once(allow); !allowed && !is_connected()) return allowed;
+                return ask_once(read);
+              }));
+  return reply.is_null() ? std::nullopt : std::optional(std::move(reply.text));
 }
 
 Result<Role> ClusterLink::role() {
@@ -95,8 +140,7 @@ Result<Role> ClusterLink::begin(const std::string& primary, std::string_view own
                                 std::initializer_list<std::string_view> how) {
   owner_ = fmt::format("{}{:08x}{:08x}", owner_prefix, source_.random(), source_.random());
   step_ = 0;
-  added_.clear();
-  added_bytes_ = 0;
+  take_added();
   std::vector<std::string_view> words{"COTERIE", "IMPORT", "BEGIN", owner_, primary};
   words.insert(words.end(), how);
   COTERIE_TRY(reply, ask(words));
@@ -138,9 +182,13 @@ void ClusterLink::add(uint8_t db, std::span<const std::string_view> words) {
   added_bytes_ += importer::request_bytes(words);
 }
 
-Result<void> ClusterLink::commit(const state::StandbyPosition& position) {
-  const std::vector<std::string> commands = std::exchange(added_, {});
+std::vector<std::string> ClusterLink::take_added() {
   added_bytes_ = 0;
+  return std::exchange(added_, {});
+}
+
+Result<void> ClusterLink::commit(const state::StandbyPosition& position) {
+  const std::vector<std::string> commands = take_added();
   const std::string number = std::to_string(++step_), text = position.text();
   std::vector<std::string_view> words{"COTERIE", "IMPORT", "STEP", owner_, number, text};
   words.insert(words.end(), commands.begin(), commands.end());

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "coterie/operate/backup/node_finder.h"
+#include "coterie/operate/import/connection.h"
 #include "coterie/server/state/data/standby.h"
 
 namespace coterie::standby {
@@ -22,16 +24,23 @@ struct Role {
   std::string failure;    // of a command in the owner's steps
   bool is_empty = false;  // it has no keys, no functions and no unfinished import
   int64_t time_ms = 0;    // its log time
+  uint64_t keys = 0, used_bytes = 0, limit_bytes = 0;
+  std::optional<state::Promotion> promotion;  // none: its feature level keeps no record
 
   bool is_standby() const { return !primary.empty(); }
   bool is_stopped_by_switch() const { return owner.starts_with(state::switch_owner_prefix); }
+  bool is_being_promoted() const {
+    return owner.starts_with(state::promoting_owner_prefix) ||
+           owner.starts_with(state::detaching_owner_prefix);
+  }
+  bool is_fenced() const { return owner.starts_with(state::fenced_owner_prefix); }
 };
 
 // Errors begin with the name. Fault::timed_out: it may work later. Fault::refused: the login or a permission
 // is wrong. Fault::not_found: another owner has taken over, or the cluster is not that standby any more.
 class ClusterLink {
  public:
-  // `name`: "the primary" or "the standby". `source` outlives the link.
+  // `name`: such as "the primary". `source` outlives the link.
   ClusterLink(std::string name, backup::Source& source, Duration patience)
       : name_(std::move(name)), source_(source), nodes_(source), patience_(patience) {}
 
@@ -45,6 +54,13 @@ class ClusterLink {
   std::unexpected<Error> named(const Error& error) const;
 
   Result<Role> role();
+  // These ask the one node that it is connected to, once, and cost the cluster no write.
+  Result<importer::InfoFields> info();  // the section `persistence`
+  Result<size_t> request_bytes_max();
+  // Tells a primary how far its standby has come, or with 0 that it has none.
+  Result<void> record_standby(int64_t until_ms);
+  // The first element of the standby's staged round, also while it answers others LOADING. None: there is none.
+  Result<std::optional<std::string>> first_staged();
   // A connection to each member that holds data and answers. `silent` gets the addresses of the others.
   std::vector<backup::NodeReader> connect_to_all(std::vector<std::string>& silent);
   // These make this link the owner, under a new name. The second fails unless the cluster is that standby, and
@@ -57,6 +73,9 @@ class ClusterLink {
 
   // The rest REQUIRES: it is the owner
   void add(uint8_t db, std::span<const std::string_view> words);  // to the next step
+  // All that was added, in the form of a step. After a call of the second, nothing else has been.
+  std::vector<std::string> take_added();
+  void set_added(std::vector<std::string> words) { added_ = std::move(words); }
   size_t added_bytes() const { return added_bytes_; }
   // Executes what was added, all at once. Fault::corrupt: a command has failed.
   Result<void> commit(const state::StandbyPosition& position);
@@ -65,6 +84,7 @@ class ClusterLink {
  private:
   Result<Role> begin(const std::string& primary, std::string_view owner_prefix,
                      std::initializer_list<std::string_view> how);
+  Result<resp::Value> with_retries(const std::function<Result<resp::Value>()>& attempt);
   Result<resp::Value> ask(std::span<const std::string_view> words);
   Result<resp::Value> ask_once(std::span<const std::string_view> words);
 

@@ -8,8 +8,10 @@
 #include <fmt/format.h>
 
 #include "coterie/base/text/readable.h"
+#include "coterie/operate/backup/scratch_values.h"
 #include "coterie/operate/import/values.h"
 #include "coterie/server/resp/value.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/catalog.h"
 #include "coterie/server/state/sharding/shard_map.h"
@@ -26,27 +28,6 @@ constexpr size_t work_at_a_time = 256u << 10;
 std::vector<state::Feed> feeds_of(const Groups& groups) {
   const auto& feeds = groups.at(state::control_group).data().feeds;
   return feeds != nullptr ? feeds->all : std::vector<state::Feed>();
-}
-
-// Without the streams of feeds, which each cluster writes for itself. Its time is 0, so a key stays until the
-// primary removes it.
-state::FollowedCopy frozen_copy_of(const Groups& groups) {
-  state::FollowedData data;
-  const std::vector<state::Feed> feeds = feeds_of(groups);
-  for (const auto& [group, state] : groups) {
-    const state::StateData& own = state.data();
-    state::Keyspace keys = own.keyspace;
-    for (const state::Feed& feed : feeds)
-      keys.erase(feed.db, state::KeyPlace(feed.name), own.now_ms);
-    keys.release_deadlines();
-    if (group == state::control_group) {
-      data.keyspace = std::move(keys);
-      data.libraries = own.libraries;
-    } else {
-      data.of_other_groups.push_back(std::move(keys));
-    }
-  }
-  return std::make_shared<const state::FollowedData>(std::move(data));
 }
 
 const state::Feed* with_same_rule(const std::vector<state::Feed>& feeds, const state::Feed& feed) {
@@ -80,10 +61,67 @@ Result<void> restore_value(uint8_t db, std::string_view key, std::string_view du
 
 }  // namespace
 
+state::FollowedCopy frozen_copy_of(const Groups& groups) {
+  state::FollowedData data;
+  const std::vector<state::Feed> feeds = feeds_of(groups);
+  for (const auto& [group, state] : groups) {
+    const state::StateData& own = state.data();
+    state::Keyspace keys = own.keyspace;
+    for (const state::Feed& feed : feeds)
+      keys.erase(feed.db, state::KeyPlace(feed.name), own.now_ms);
+    keys.erase(state::staged_round_db, state::KeyPlace(state::staged_round_key), own.now_ms);
+    keys.release_deadlines();
+    if (group == state::control_group) {
+      data.keyspace = std::move(keys);
+      data.libraries = own.libraries;
+    } else {
+      data.of_other_groups.push_back(std::move(keys));
+    }
+  }
+  return std::make_shared<const state::FollowedData>(std::move(data));
+}
+
+const state::Record* find_key(const state::FollowedData& data, uint8_t db, std::string_view key) {
+  const state::KeyPlace place(key);
+  const state::Record* record = data.keyspace.find(db, place, data.now_ms);
+  for (const state::Keyspace& keys : data.of_other_groups)
+    record = record != nullptr ? record : keys.find(db, place, data.now_ms);
+  return record;
+}
+
+void each_key(const state::Keyspace& keys,
+              const std::function<void(uint8_t db, const state::Record&)>& visit) {
+  for (uint8_t db = 0; db < state::databases; ++db) {
+    for (uint16_t slot = 0; slot < state::slots; slot = keys.next_used_slot(db, slot))
+      keys.visit_slot(db, slot, 0, [&](const state::Record& one) { return visit(db, one), true; });
+  }
+}
+
 Differences::Differences(const Groups& held)
-    : keys_(frozen_copy_of(held)), feeds_(feeds_of(held)) {}
+    : held_(frozen_copy_of(held)), feeds_(feeds_of(held)) {}
+
+Result<void> Differences::write_removals(const Groups& next, const CommandSink& sink) {
+  if (held_ == nullptr) return {};
+  const state::FollowedCopy wanted = frozen_copy_of(next);
+  state::FollowedData left = *held_;
+  const auto thin_out = [&](state::Keyspace& keys) {
+    each_key(state::Keyspace(keys), [&](uint8_t db, const state::Record& old) {
+      const state::Record* now = find_key(*wanted, db, old.key());
+      if (now == nullptr || now->value.content_bytes() < old.value.content_bytes() / 2)
+        keys.erase(db, state::KeyPlace(old.key()), left.now_ms);
+    });
+  };
+  thin_out(left.keyspace);
+  std::ranges::for_each(left.of_other_groups, thin_out);
+  encoded_catalog_ = state::encode_standby_catalog(next.at(state::control_group).data());
+  keys_.begin_iteration(std::make_shared<const state::FollowedData>(std::move(left)));
+  COTERIE_CHECK(write_keys(sink));
+  encoded_catalog_ = {};
+  return {};
+}
 
 Result<void> Differences::write(const Groups& next, const CommandSink& sink) {
+  held_ = nullptr;
   keys_.begin_iteration(frozen_copy_of(next));
   std::erase_if(names_, [&](const auto& one) { return !next.contains(one.first); });
   for (const auto& [group, state] : next) names_[group].begin_iteration(state.data());
@@ -111,9 +149,11 @@ Result<void> Differences::write(const Groups& next, const CommandSink& sink) {
 
 Result<void> Differences::write_keys(const CommandSink& sink) {
   resp::ReplyParser parser({.reply_bytes_max = SIZE_MAX});
+  const std::shared_ptr<state::StoredValues> values = backup::scratch_values();
   Words words;
   while (!keys_.iteration_ended()) {
     parser.feed(keys_.next(work_at_a_time).view());
+    values->trim();  // otherwise the values of a large round would all stay in the cache
     for (;;) {
       COTERIE_TRY(command, parser.next());
       if (!command) break;

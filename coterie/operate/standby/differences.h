@@ -18,6 +18,13 @@
 
 namespace coterie::standby {
 
+// The keys of all groups, without those that a cluster writes for itself: the streams of feeds, and a staged
+// round. Its time is 0, so no key has expired.
+state::FollowedCopy frozen_copy_of(const Groups& groups);
+const state::Record* find_key(const state::FollowedData& data, uint8_t db, std::string_view key);
+void each_key(const state::Keyspace& keys,
+              const std::function<void(uint8_t db, const state::Record&)>& visit);
+
 // Takes one command for a step of COTERIE IMPORT. The words are valid during the call.
 using CommandSink =
     std::function<Result<void>(uint8_t db, std::span<const std::string_view> words)>;
@@ -29,13 +36,17 @@ class Differences {
   // `next` is read before the first call of `sink`, and may change from then on. After an error the object is
   // of no further use.
   Result<void> write(const Groups& next, const CommandSink& sink);
+  // For a standby without room for both the old and the new data, before write(): removes the keys that
+  // `next` lacks, and those that have shrunk to less than half.
+  Result<void> write_removals(const Groups& next, const CommandSink& sink);
 
  private:
   Result<void> write_keys(const CommandSink& sink);
   Result<void> write_catalog(const CommandSink& sink) const;
   Result<void> write_names(const CommandSink& sink);
 
-  state::follow::Translation keys_;
+  state::FollowedCopy held_;  // until the first write()
+  state::follow::Translation keys_{held_};
   uint8_t db_ = 0;  // that `keys_` has selected
   std::vector<state::Feed> feeds_;
   std::optional<node::Catalog> catalog_;

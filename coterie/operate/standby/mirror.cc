@@ -9,7 +9,6 @@
 #include "coterie/operate/backup/group_shipper.h"
 #include "coterie/operate/backup/log_replay.h"
 #include "coterie/operate/backup/points.h"
-#include "coterie/operate/backup/scratch_values.h"
 #include "coterie/operate/backup/snapshot_reader.h"
 #include "coterie/server/node/messages/durability.h"
 #include "coterie/server/state/data/state_data.h"
@@ -65,17 +64,17 @@ Result<Mirror> Mirror::load(NodeReader& reader,
   return mirror;
 }
 
-Result<void> Mirror::advance(NodeReader& reader, Instant now) {
+Result<void> Mirror::advance(NodeReader& reader, const backup::Source& clock) {
   const auto is_sharded = [this] {
     return groups_.at(state::control_group).data().shard != nullptr;
   };
   if (!is_sharded()) {
-    Result<void> followed = follow_log(reader, now);
+    Result<void> followed = follow_log(reader, clock.now());
     if (followed ? !is_sharded()
                  : !followed.error().message.ends_with(node::sharded_cluster_has_no_log))
       return followed;
   }
-  return follow_groups(reader);
+  return follow_groups(reader, clock);
 }
 
 // On a new connection the last entry is read again, to see that the node has the same one.
@@ -110,8 +109,10 @@ Result<void> Mirror::follow_log(NodeReader& reader, Instant now) {
   return std::unexpected(piece.error());
 }
 
-Result<void> Mirror::follow_groups(NodeReader& reader) {
+Result<void> Mirror::follow_groups(NodeReader& reader, const backup::Source& clock) {
+  const Instant began = clock.now();
   COTERIE_TRY(piece, reader.point(false));
+  point_time_ = clock.now() - began;
   const node::Point& point = piece.about.point;
   if (backup::place_of(point, state::control_group) == nullptr)
     return fail(Fault::corrupt, reader.address() + ": its point lacks the control group");
@@ -167,8 +168,9 @@ Result<void> Mirror::follow_one_piece_each(NodeReader& reader,
 
 void Mirror::apply(GroupId group, const Entry& entry) {
   state::State& state = groups_[group];
-  if (state.settings().tiering && state.data().stored_values == nullptr)
-    state.store_values_in(backup::scratch_values());
+  if (state.data().stored_values == nullptr &&
+      (state.settings().tiering || values_->ignores_tiering))
+    state.store_values_in(values_);
   state::ApplyEffects effects;
   state.apply(entry, effects);
 }

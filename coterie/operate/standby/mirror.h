@@ -8,6 +8,7 @@
 #include <span>
 
 #include "coterie/operate/backup/node_reader.h"
+#include "coterie/operate/backup/scratch_values.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::standby {
@@ -24,24 +25,28 @@ class Mirror {
 
   // Goes on to the present. Fault::not_found: the log is gone or has another history, so load a new mirror.
   // After any error, replies may be under way.
-  Result<void> advance(backup::NodeReader& reader, Instant now);
+  Result<void> advance(backup::NodeReader& reader, const backup::Source& clock);
   void forget_connection() { is_linked_ = false; }  // the next advance() has another reader
 
   // Both REQUIRE: the last advance() has succeeded. The groups are one moment of the cluster, and have all
   // writes that were acknowledged before that time.
   const Groups& groups() const { return groups_; }
   int64_t until_ms() const { return until_ms_; }
+  // How long the last point of a sharded cluster took. Its groups were locked for no longer.
+  Duration point_time() const { return point_time_; }
 
  private:
   Result<void> follow_log(backup::NodeReader& reader, Instant now);
-  Result<void> follow_groups(backup::NodeReader& reader);
+  Result<void> follow_groups(backup::NodeReader& reader, const backup::Source& clock);
   Result<void> follow_one_piece_each(backup::NodeReader& reader,
                                      std::span<const node::GroupPosition> goals);
   void apply(GroupId group, const Entry& entry);
 
+  std::shared_ptr<state::StoredValues> values_ = backup::scratch_values();
   Groups groups_;
   std::map<GroupId, node::GroupPosition> ends_;
   int64_t until_ms_ = 0;
+  Duration point_time_ = {};
   bool is_linked_ = true;  // the reader's node is known to have the mirror's last entry
   Instant place_kept_until_{INT64_MIN};  // by that node, for NEXT
 };

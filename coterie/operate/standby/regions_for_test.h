@@ -99,8 +99,8 @@ class Region final : public backup::Source {
     Result<void> send(std::span<const std::string_view> words) override {
       has_sent_ = true;
       region_.snapshots += words.back() == "SNAPSHOT" ? 1 : 0;
-      if (words[1] != "IMPORT") return backups_->send(words);
-      import_.assign(words.begin() + 2, words.end());
+      if (words[0] == "COTERIE" && words[1] != "IMPORT") return backups_->send(words);
+      import_.assign(words.begin() + (words[0] == "COTERIE" ? 2 : 0), words.end());
       return {};
     }
     Result<resp::Value> receive(Duration patience) override {
@@ -114,6 +114,8 @@ class Region final : public backup::Source {
    private:
     resp::Value run_import() {
       const Words words = std::exchange(import_, {});
+      if (words[0] == "LINDEX") return region_.run(words, state::staged_round_db);
+      if (words[0] == "SELECT" || words[0] == "READ" || words[0] == "CONFIG") return {};
       resp::Value reply = region_.send(*state::command_by_number(state::import_number), words);
       if (words[0] != "STEP" || reply.is_error()) return reply;
       ++region_.steps;

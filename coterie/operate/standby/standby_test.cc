@@ -25,7 +25,7 @@ class Standby : public ::testing::TestWithParam<Shape> {
  protected:
   void SetUp() override {
     Program program(east, west);
-    ASSERT_EQ(create_standby(program.primary, program.standby, false), true);
+    ASSERT_EQ(create_standby(program.primary, program.standby, Discard::nothing), true);
   }
   static void catch_up(Program& program) {
     const Result<void> done = program.iteration();
@@ -295,8 +295,8 @@ TEST_P(Standby, AForcedPromotionOutranksThePrimaryThatLivesOn) {
 
   // The old primary forgets what was lost, also the reply.
   Program back(west, east);
-  EXPECT_FALSE(create_standby(back.primary, back.standby, false));
-  ASSERT_EQ(create_standby(back.primary, back.standby, true), true);
+  EXPECT_FALSE(create_standby(back.primary, back.standby, Discard::nothing));
+  ASSERT_EQ(create_standby(back.primary, back.standby, Discard::data), true);
   ASSERT_TRUE(switch_from(west, east));
   EXPECT_TRUE(east.run({"get", "lost"}).is_null());
   east.run({"once", "client", "1", "set", "lost", "1"});
@@ -306,7 +306,7 @@ TEST_P(Standby, AForcedPromotionOutranksThePrimaryThatLivesOn) {
 TEST(StandbyOfManyGroups, ReadsTheLogsOfAllGroupsTogether) {
   Region east{1, 8}, west{2, 0};
   Program program(east, west);
-  ASSERT_EQ(create_standby(program.primary, program.standby, false), true);
+  ASSERT_EQ(create_standby(program.primary, program.standby, Discard::nothing), true);
   ASSERT_TRUE(program.iteration());
   for (int i = 0; i < 50; ++i) east.run({"set", fmt::format("key{}", i), "v"});
   east.round_trips = 0;

@@ -255,7 +255,7 @@ std::optional<Admission> admit_beside_import(Services& services, Client& client,
   if (!shows || client.info().reads_import) return std::nullopt;
   // It may just have ended through another node.
   if (services.logins().awaits_refresh(client)) return Admission{Disposition::held};
-  return rejected(services, client, command, importing_error);
+  return rejected(services, client, command, importing_error(services.view().catalog()));
 }
 
 // For a stand-in that was told to follow another server. Sentinels go on talking through its channels.

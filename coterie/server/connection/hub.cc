@@ -18,6 +18,7 @@
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/sync_clients/sync_clients.h"
 #include "coterie/server/connection/topology/drain.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/commands/publish.h"
 
 namespace coterie::server {
@@ -39,13 +40,26 @@ Hub::Hub(Settings settings) : Services(std::move(settings), command_table()) {
   };
 }
 
-std::unique_ptr<Connection> Hub::accept(std::string_view remote, StreamHost& host) {
+std::unique_ptr<Connection> Hub::connection_from(std::string_view remote, StreamHost& host) {
   ClientInfo info;
   info.id = clients().take_id();
   info.remote = remote;
   info.direct = host.socket().cluster_port;
   info.created = info.last_active = now().monotonic;
-  auto connection = std::make_unique<Connection>(*this, std::move(info), host);
+  return std::make_unique<Connection>(*this, std::move(info), host);
+}
+
+std::unique_ptr<Connection> Hub::accept_job(std::string_view remote, StreamHost& host) {
+  std::unique_ptr<Connection> connection = connection_from(remote, host);
+  ++counters().connections_accepted;
+  clients().add(connection->info().id, *connection);
+  logins().log_in(*connection, state::Users::of_jobs(), LoginMethod::implicit);
+  connection->info().no_evict = true;
+  return connection;
+}
+
+std::unique_ptr<Connection> Hub::accept(std::string_view remote, StreamHost& host) {
+  std::unique_ptr<Connection> connection = connection_from(remote, host);
   // A node that has just started may yet learn of users: then admission decides.
   const bool decided = !logins().guards_start();
   if (decided && logins().is_closed_to(remote) && host.socket().certificate_user.empty()) {
@@ -116,7 +130,7 @@ void Hub::on_replies(std::span<std::pair<node::Ticket, node::Response>> replies)
       if (client != answered) end_answers();
       // A node that was behind has admitted the read before it knew of the import.
       if (is_loading && client->pipeline().is_kept_from_import(sequence)) [[unlikely]]
-        reply = reply_error(importing_error);
+        reply = reply_error(importing_error(view().catalog()));
       if (client->pipeline().take_answer(sequence, std::move(reply))) answered = client;
     } else {  // the node itself has asked, or the client is gone
       subscription_reports().on_reply(ticket, reply);

@@ -30,6 +30,9 @@ class Hub final : public node::ClientSink, public Services {
   // a connection that says so and is closed. The hub outlives it; the host must call
   // on_disconnect() once.
   std::unique_ptr<Connection> accept(std::string_view remote, StreamHost& host);
+  // The same for one of the node's own jobs (state/data/jobs.h), which is logged in at once. The limits on
+  // addresses do not concern it.
+  std::unique_ptr<Connection> accept_job(std::string_view remote, StreamHost& host);
 
   void turn(Now now);
   // True while turn() has more to do at once.
@@ -61,6 +64,8 @@ class Hub final : public node::ClientSink, public Services {
   node::DrainProgress drain_progress() const override;
 
  private:
+  std::unique_ptr<Connection> connection_from(std::string_view remote, StreamHost& host);
+
   std::vector<Correspondent> correspondents_;
 };
 

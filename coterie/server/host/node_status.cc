@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/readable.h"
 #include "coterie/server/host/erasures.h"
 #include "coterie/server/host/node.h"
 #include "coterie/server/journal/journaled_disk.h"
@@ -10,6 +11,7 @@
 #include "coterie/server/node/memory/governor.h"
 #include "coterie/server/shard/groups/replica_waits.h"
 #include "coterie/server/shard/sharding.h"
+#include "coterie/server/state/data/jobs.h"
 #include "coterie/server/state/data/standby.h"
 
 namespace coterie::node {
@@ -58,6 +60,20 @@ void add_group(NodeStatus& status, const shard::GroupStatus& group) {
     status.databases[db].expiring += group.databases[db].expiring;
   }
 }
+void add_jobs(NodeStatus& status, const state::ClusterSettings& settings) {
+  if (settings.standby_until_ms > 0 && !status.standby)
+    status.copied_until = WallTime{settings.standby_until_ms};
+  for (const state::JobKind& kind : state::job_kinds) {
+    state::JobRecord job = state::JobRecord::parse(settings.*kind.record);
+    if (!job.node) continue;
+    const auto holder = std::ranges::find(status.members, job.node, &MemberStatus::node);
+    const bool answers = holder != status.members.end() && holder->connected && !holder->silent;
+    if (job.problem.empty() && !(job.is_held && answers))
+      job.problem = job.is_held ? "its node does not answer" : "no node runs it";
+    status.jobs.push_back({kind.name, job.node, readable(job.problem, job.problem.size())});
+  }
+}
+
 }  // namespace
 
 bool Node::reaches_data_group() const {
@@ -139,11 +155,13 @@ NodeStatus Node::status() const {
       known != nullptr ? known->data().current_import.get() : nullptr;
   if (imported != nullptr && imported->is_standby) {
     const state::StandbyPosition position = state::StandbyPosition::parse(imported->position);
-    status.standby = {imported->source, std::nullopt, position.is_consistent};
+    status.standby = {imported->source, std::nullopt, position.is_consistent,
+                      imported->owner.starts_with(state::fenced_owner_prefix)};
     if (position.until_ms > 0) status.standby->until = WallTime{position.until_ms};
   } else if (imported != nullptr) {
     status.import_silent_ms = status.log_time.ms - imported->heard_ms;
   }
+  if (known != nullptr) add_jobs(status, known->settings());
   for (const auto& [group, replica] : groups_->replicas().all())
     add_replica(status, group, replica->status());
   const NodeOptions& options = control_.options();

@@ -3,6 +3,7 @@
 //   /readyz       200 "ok" when linearizable reads can be served here, 503 with the reason
 //   otherwise. For what chooses among
 //                 nodes, such as a load balancer.
+//   /writablez    the same, but 503 also in a standby. For what chooses between two clusters.
 //   /status.json  what the node knows of itself and its cluster.
 #pragma once
 
@@ -22,6 +23,7 @@ struct HealthSources {
   std::function<std::optional<HttpReply>(const HttpRequest&)> refusal = {};
   // What keeps a ready node from accepting all writes, in one line. Empty: nothing.
   std::function<std::string()> warning = {};
+  std::function<bool()> is_standby = {};
 };
 
 // 404 for other paths, 405 for other methods than GET and HEAD.

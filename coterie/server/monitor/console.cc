@@ -93,6 +93,11 @@ std::string console_standby(const Reading& reading) {
                      standby->is_consistent);
 }
 
+std::string console_job(const node::JobStatus& job) {
+  return fmt::format(R"({{"name":"{}","node":{},"problem":{}}})", job.name, job.node.value,
+                     json_quoted(job.problem));
+}
+
 std::string console_link(const LinkEnd& link) {
   return fmt::format("[{},{:d},{:d},{:d},{}]", link.peer.value, link.sends, link.hears,
                      link.is_slow, link.round_trip.ns / 1'000);
@@ -266,7 +271,7 @@ http::HttpReply console_data(const ConsoleSources& sources) {
       fmt::format(
           R"({{"id":{},"cluster":{},"now":{},"leader":{},"term":{},"featureLevel":{},"state":{},)"
           R"("user":{},"withArguments":{},"slowFrom":{},"slow":{},"members":{},)"
-          R"("shards":{},"tasks":{},"events":{},"standby":{},"work":{{{}}},{}}})",
+          R"("shards":{},"tasks":{},"events":{},"standby":{},"copiedAge":{},"jobs":{},"work":{{{}}},{}}})",
           status.node.value, json_text(status.cluster), reading.now.wall.ms, status.leader.value,
           status.term.value, status.feature_level.in_force, console_state(own),
           json_text(sources.user), sources.with_arguments, sources.slow_microseconds,
@@ -274,7 +279,11 @@ http::HttpReply console_data(const ConsoleSources& sources) {
           json_list(status.members, member),
           reading.shards != nullptr ? shard_health_json(*reading.shards) : "null",
           console_tasks(sources), json_list(sources.cluster.history().events(), event),
-          console_standby(reading), sources.work, console_past(sources)),
+          console_standby(reading),
+          status.copied_until
+              ? std::to_string(std::max<int64_t>(reading.now.wall.ms - status.copied_until->ms, 0))
+              : "null",
+          json_list(status.jobs, console_job), sources.work, console_past(sources)),
       "application/json", console_headers};
 }
 

@@ -10,6 +10,7 @@
 #include <prometheus/text_serializer.h>
 
 #include "coterie/base/text/readable.h"
+#include "coterie/server/state/data/jobs.h"
 
 namespace coterie::monitor {
 
@@ -243,6 +244,18 @@ void add_storage(Families& out, const MetricSources& sources) {
   out.gauge("standby_consistent",
             "0 while a standby cluster is within its first copy or a large round.",
             standby.is_consistent);
+  out.gauge("standby_copied_timestamp_seconds",
+            "At a primary, the time up to which its standby has all writes, or 0.",
+            timestamp_of(status.copied_until.value_or(WallTime{})));
+  for (const state::JobKind& kind : state::job_kinds) {
+    const auto job = std::ranges::find(status.jobs, kind.name, &node::JobStatus::name);
+    const bool exists = job != status.jobs.end();
+    const Labels labels{{"kind", std::string(kind.name)}};
+    out.gauge("job_node", "The node that runs a job of the cluster. 0: there is no such job.",
+              exists ? job->node.value : 0, labels);
+    out.gauge("job_failing", "1 if that job has a problem, which `coterie status` shows.",
+              exists && !job->problem.empty(), labels);
+  }
   out.gauge("last_erasure_timestamp_seconds",
             "Data that were deleted before this time are on no node's disk. 0: not known.",
             timestamp_of(status.erasure.done));

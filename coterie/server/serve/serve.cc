@@ -26,6 +26,7 @@
 #include "coterie/server/serve/client_listener.h"
 #include "coterie/server/serve/dump_writer.h"
 #include "coterie/server/serve/http_logins.h"
+#include "coterie/server/serve/job_port.h"
 #include "coterie/server/serve/joiner.h"
 #include "coterie/server/serve/key_browser.h"
 #include "coterie/server/serve/key_reload.h"
@@ -131,6 +132,7 @@ class Server {
       process_->attach(*dumps_);
     }
     COTERIE_CHECK(open_listener());
+    COTERIE_CHECK(jobs_.open(*world_, *node_, *hub_, options_));
     work_watch_.emplace(*world_, *node_, *hub_);
     monitor_.emplace(*world_, *node_, *hub_, *http_logins_, options_, *work_watch_);
     if (early_http) COTERIE_CHECK(open_http(early_http->finish()));
@@ -343,7 +345,8 @@ class Server {
          .status_json =
              [this] { return status_json(node_->status(), node_->shards(), &protections_); },
          .refusal = std::bind_front(&HttpLogins::refusal, &*http_logins_),
-         .warning = [this] { return node_->full_disk_warning(); }});
+         .warning = [this] { return node_->full_disk_warning(); },
+         .is_standby = [this] { return is_in_standby(*hub_); }});
   }
 
   // The mean of all replicas. In a sum, the heartbeats of many groups would look like reads.
@@ -413,6 +416,7 @@ class Server {
     }
     world_->log(world::LogLevel::info, "stopping: handing over and draining");
     turns_->stop_announcing();
+    jobs_.leave();
     take_clients_over();
     listener_->stop_accepting();
     await_moving_clients(world_->now().monotonic + seconds(moving_seconds));
@@ -466,6 +470,7 @@ class Server {
   std::optional<TurnRunner> turns_;
   std::optional<DumpWriter> dumps_;
   std::unique_ptr<ClientListener> listener_;
+  JobPort jobs_;
   std::optional<ProtectionWatch> protection_watch_;
   std::optional<ClaimWatch> claim_watch_;
   std::optional<WorkWatch> work_watch_;

@@ -12,6 +12,7 @@
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
 #include "coterie/server/connection/context/settings.h"
+#include "coterie/server/jobs/job_options.h"
 #include "coterie/server/log/log.h"
 #include "coterie/server/net/sockets/address.h"
 #include "coterie/server/serve/client_addresses.h"
@@ -105,6 +106,7 @@ struct ServeOptions {
   // Of a stand-in. While it is open, the port has the sockets of `listen`.
   std::shared_ptr<LoadingPort> loading_port;
   DumpOptions dump;
+  jobs::JobOptions jobs;
   // Both may be empty. The node's thread calls the first when the node can take writes, and has the
   // users and parameters of these options. From then on it calls the second.
   std::function<void(world::World&)> on_ready;

@@ -3,6 +3,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/jobs.h"
 #include "coterie/server/state/data/pauses.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/transaction.h"
@@ -200,6 +201,16 @@ constexpr CommandDefinition core_definitions[] = {
      .family = Family::internal,
      .summary = "Begins or ends a pause of all clients.",
      .arguments = "mode milliseconds"},
+    {.number = change_job_number,
+     .name = "change-job",
+     .arity = 5,
+     .flags = flag_write | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::jobs),
+     .traits = trait_needs_no_disk,
+     .family = Family::internal,
+     .summary = "Says which node runs a job of the cluster, and how that job fares.",
+     .arguments = "job claim | report | release | forget node problem"},
     {.number = import_number,
      .name = "import",
      .arity = -2,

@@ -23,6 +23,7 @@
 #include "coterie/server/state/containers/reclaim_pace.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/index_definitions.h"
+#include "coterie/server/state/data/jobs.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/pauses.h"
 #include "coterie/server/state/data/standby.h"
@@ -458,6 +459,8 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
     }
     case change_pause_number:
       return change_pause(state_, args, reply);
+    case change_job_number:
+      return change_job(state_, args, reply);
     case change_prefixes_number:
       return change_prefixes(state_, args, reply);
     case record_backup_number:

@@ -97,12 +97,24 @@ void begin_import(StateData& state, ImportWords args, ReplyBuilder& reply) {
   reply_import_status(state, reply);
 }
 
+// A primary that a switch opens again has not been promoted.
+void note_promotion(StateData& state, const ImportRecord& record) {
+  const bool replaces = record.owner.starts_with(promoting_owner_prefix);
+  if (replaces || record.owner.starts_with(detaching_owner_prefix)) {
+    state.settings.promotion =
+        Promotion{record.source, replaces, StandbyPosition::parse(record.position)}.text();
+    state.settings.standby_until_ms = 0;
+  }
+}
+
 // `args`: the owner, or nothing for any.
 void end_import(StateData& state, ImportWords args, ReplyBuilder& reply) {
   if (args.empty() && is_standby(state))
     return reply.error("ERR this cluster is a standby: end that with `coterie standby promote`");
   if (!args.empty() && state.current_import != nullptr && state.current_import->owner != args[0])
     return reply.error(import_lost_error);
+  if (is_standby(state) && state.has(Feature::promotions))
+    note_promotion(state, *state.current_import);
   state.current_import = nullptr;
   reply.simple("OK");
 }

@@ -58,6 +58,9 @@ void standby_filter(Execution& x) {
   reply_to_standby_step(x, true);
 }
 
+// It stands in the log only for those who search a backup of the standby.
+void standby_writers(Execution& x) { reply_to_standby_step(x, true); }
+
 constexpr CommandDefinition standby_definitions[] = {
     {.number = standby_catalog_number,
      .name = "standby-catalog",
@@ -95,6 +98,15 @@ constexpr CommandDefinition standby_definitions[] = {
      .summary = "Sets one block of a standby's Bloom filter.",
      .arguments = "key name bytes",
      .run = standby_filter},
+    {.number = standby_writers_number,
+     .name = "standby-writers",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::promotions),
+     .summary = "Notes in a standby's log who has written the keys of a round at the primary.",
+     .arguments = "writers",
+     .run = standby_writers},
 };
 
 }  // namespace

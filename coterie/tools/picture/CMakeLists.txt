@@ -27,3 +27,5 @@ configure_file(${page}/page_parts.cc.in ${CMAKE_CURRENT_BINARY_DIR}/page_parts.c
 
 coterie_module(picture DIR tools/picture UNITY RARE_PATHS USES coterie_checker TEST_USES rapidcheck)
 target_sources(coterie_picture PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/page_parts.cc)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/page_parts.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+coterie_optimize_if_hot(${CMAKE_CURRENT_BINARY_DIR}/page_parts.cc cold)  # it has only data

@@ -112,8 +112,17 @@ metrics:
   interval: 15s
   labels: {}
 
+# Makes this cluster a standby of another (docs/operate/standby.md).
+standby:
+  # The URL of the other cluster's Service, such as rediss://db.east.example:7379.
+  of: ""
+  # A Secret with that cluster's `password`, and for rediss:// with its `ca.crt`.
+  secret: ""
+
 backup:
   enabled: false
+  # The nodes ship the log to s3.url every second, and verify the backup daily. false: a CronJob takes it on the schedule.
+  continuous: false
   schedule: "17 * * * *"
   retain: 7d
   deadlineSeconds: 3300

@@ -41,7 +41,7 @@ class StandbyTest(ClusterTest):
         return follower
 
     def catch_up(self, primary, standby):
-        mark = str(primary.incr("mark"))
+        mark = str(wait_until(lambda: primary.incr("mark"), "a write"))
         wait_until(lambda: standby.get("mark") == mark, "the standby has the newest write")
 
     def assert_same_data(self):
@@ -50,25 +50,20 @@ class StandbyTest(ClusterTest):
 
 class Guide(StandbyTest):
     def test_its_commands_in_their_order(self):
-        east, west = self.pair(3)
+        self.east = self.cluster()
+        self.west = self.cluster(flags=["--standby-of", ",".join(node.url() for node in self.east.nodes)])
+        east, west = self.east[1].client(), self.west[1].client()
         east.set("order", "paid")
         ports = {"7379": str(self.east[1].resp_port), "8379": str(self.west[1].resp_port)}
         steps = re.findall(r"^\$ coterie (.*)\n((?:[^$`].*\n)*)", GUIDE.read_text(), re.MULTILINE)
-        self.assertEqual(len(steps), 6)
-        followers = []
+        self.assertEqual(len(steps), 5)
         for command, shown in steps:
-            process = self.launch([BINARY, *shlex.split(re.sub("[78]379", lambda port: ports[port[0]], command.removesuffix("&")))])
-            if command.endswith("&"):
-                followers.append(process)
-                printed = next(line for line in process.stdout if FOLLOWS in line)
-            else:
-                printed = process.communicate(timeout=PATIENCE_S)[0]
-                self.assertEqual(process.returncode, 0, printed)
+            if command.split()[1] in ("status", "promote"):
+                self.catch_up(*((east, west) if "status" in command else (west, east)))
+            printed = self.coterie(*shlex.split(re.sub("[78]379", lambda port: ports[port[0]], command)))
             self.assertRegex(printed, re.escape(shown).replace(r"\.\.\.", ".+"))
-        for follower in followers:
-            self.assertIn("has been promoted", follower.communicate(timeout=PATIENCE_S)[0])
-            self.assertEqual(follower.returncode, 0)
-        self.assertEqual((east.append("order", "!"), west.get("order")), (5, "paid"))
+        self.assertEqual(east.append("order", "!"), 5)
+        wait_until(lambda: west.get("order") == "paid!", "the old primary to follow")
 
 
 class Following(StandbyTest):
@@ -125,15 +120,34 @@ class Following(StandbyTest):
         self.assertIn("nothing was changed", self.standby("promote", code=1))
         self.assertRegex(self.standby("promote", "--accept-loss"), r"acknowledged after 20\d\d-.* may be lost")
         self.assertIn("takes writes already", self.standby("promote", "--accept-loss"))
+        self.assertIn("--undo-promotion", self.standby("create", "--replace", code=1))
+        self.assertIn("refuses writers from now on", self.standby("follow"))
         self.assertIn("no standby", self.standby("follow", code=1))
 
-    def test_a_forced_promotion_ends_a_follower_that_has_lost_its_primary(self):
+    def test_a_follower_stays_until_it_has_stopped_the_old_primary(self):
         self.pair()
         self.standby("create")
         follower = self.follow()
         self.east[1].kill()
         self.standby("promote", "--accept-loss")
+        self.assertTrue(any("will be stopped when it answers" in line for line in follower.stdout))
+        self.east[1].start()
         self.assertEqual(follower.wait(PATIENCE_S), 0)
+        self.assertRaises(redis.ReadOnlyError, self.east[1].client().set, "k", "v")
+        self.assertIn("coterie standby lost", self.standby("follow", code=1, backwards=True))
+
+    def test_a_round_that_does_not_fit_beside_the_old_data_removes_those_first(self):
+        east, west = self.pair(primary_flags=["--memory-limit", "200mb"], standby_flags=["--memory-limit", "200mb"])
+        batches = east.info("memory")["memory_ceiling"] * 6 // 10 // 1_000_000
+        self.standby("create")
+        for generation in "ab":
+            east.pipeline().flushall().set("mark", ord(generation) * 10).execute()
+            for batch in range(batches):
+                east.mset({f"{generation}:{batch}:{number}": os.urandom(5_000).hex() for number in range(100)})
+            follower = self.launch(self.words("follow", (), False))
+            self.catch_up(east, west)
+            follower.terminate()
+        self.assertEqual((west.dbsize(), west.keys("a:*"), self.west[1].client(db=15).dbsize()), (east.dbsize(), [], 0))
 
     def test_a_sharded_standby_takes_quotas_and_the_keys_that_exceed_them(self):
         east, west = self.pair(standby_shards=2)
@@ -165,10 +179,11 @@ class Following(StandbyTest):
         self.standby("create", "--replace")
         self.assertIn("already", self.standby("create"))
         self.assertIn("--from names a standby", self.standby("create", "--replace", code=1, backwards=True))
-        self.assertIn("check that `coterie standby follow` runs", self.standby("switch", "--patience", "200ms", code=75))
+        self.assertIn("`coterie standby follow`", self.standby("switch", "--patience", "200ms", code=75))
         with self.assertRaisesRegex(redis.ResponseError, "a standby cannot become sharded"):
             west.execute_command("COTERIE SHARD ADD")
-        self.assertEqual((east.set("k", "v"), west.get("precious")), (True, "data!"))
+        self.assertRaises(redis.BusyLoadingError, west.get, "precious")
+        self.assertEqual((east.set("k", "v"), west.pipeline(False).execute_command("COTERIE IMPORT READ").get("precious").execute()[1]), (True, "data!"))
 
     def test_a_standby_needs_the_safeguards_of_its_primary(self):
         self.pair(primary_flags=["--requirepass", "secret"])

@@ -12,6 +12,7 @@ from .cluster import Cluster
 from .cluster_ports import open_cluster_ports, primaries_at, routed, start_redis_cluster, wait_for_primaries
 from .etcd_cluster import EtcdCluster
 from .forwarder import Forwarder, ReplyDroppingProxy, forward_peers
+from .jobs import job_of, job_processes, wait_for_job
 from .node import Node, resident_bytes
 from .ports import free_ports, free_ports_for_up
 from .programs import coterie, environment_with_coterie, kill_group, run_program

@@ -1,22 +1,30 @@
-// While an import is alone (state/data/import_record.h), the keys are incomplete, and a client that asks for
+// While an import is alone (state/data/import_record.h), or a standby is between two moments of its primary
+// (state/data/standby.h), the keys are incomplete, and a client that asks for
 // them gets LOADING. The importer has to compare them, so this is decided for each connection, not in the state.
 #pragma once
 
 #include <string_view>
 
 #include "coterie/server/node/messages/catalog.h"
-#include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/execution/command.h"
 
 namespace coterie::server {
 
-inline constexpr std::string_view importing_error =
-    "LOADING not executed: an import is under way, so the data are incomplete. Let it finish, or "
-    "give it up with COTERIE IMPORT END. To read them as they are, send COTERIE IMPORT READ";
-
 inline bool is_loading_import(const node::Catalog* catalog) {
   return catalog != nullptr && catalog->data().current_import != nullptr &&
-         catalog->data().current_import->is_alone;
+         (catalog->data().current_import->is_alone || state::is_partial_standby(catalog->data()));
+}
+
+// REQUIRES: is_loading_import(catalog)
+inline std::string_view importing_error(const node::Catalog* catalog) {
+  if (state::is_standby(catalog->data())) {
+    return "LOADING not executed: this standby is within a copy, so its data are not those of one "
+           "moment. Try again. To read them as they are, send COTERIE IMPORT READ";
+  }
+  return "LOADING not executed: an import is under way, so the data are incomplete. Let it finish, "
+         "or give it up with COTERIE IMPORT END. To read them as they are, send COTERIE IMPORT "
+         "READ";
 }
 
 // Writes are left to the state, which refuses them.

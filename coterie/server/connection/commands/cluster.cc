@@ -320,6 +320,7 @@ void describe_instance(const std::string& name, const Endpoint& node, const std:
 }
 
 void describe_master(const Services& services, const Topology& topology, ReplyBuilder& reply) {
+  if (is_in_standby(services)) return reply.error("ERR No such master: this cluster is a standby");
   describe_instance(services.settings().sentinel_name, topology.primary, "master",
                     {{"role-reported", "master"},
                      {"config-epoch", std::to_string(topology.epoch)},
@@ -330,12 +331,14 @@ void describe_master(const Services& services, const Topology& topology, ReplyBu
 }
 
 void describe_masters(const Services& services, const Topology& topology, ReplyBuilder& reply) {
+  if (is_in_standby(services)) return reply.array(0);
   reply.array(1);
   describe_master(services, topology, reply);
 }
 
-void describe_address(const Services& /*services*/, const Topology& topology, ReplyBuilder& reply) {
-  if (!topology.primary.online) return reply.null_array();  // clients ask another node
+void describe_address(const Services& services, const Topology& topology, ReplyBuilder& reply) {
+  // Clients then ask another node, or another cluster.
+  if (!topology.primary.online || is_in_standby(services)) return reply.null_array();
   reply.array(2);
   reply.bulk(topology.primary.host);
   reply.bulk(std::to_string(topology.primary.port));

@@ -85,6 +85,7 @@ constexpr uint32_t shows_limits = flag_admin | flag_noscript | flag_loading | fl
 constexpr uint32_t changes_limits = shows_limits | flag_refused_in_multi | flag_audit_reserve;
 
 bool is_audited_backup(Words args) {
+  if (args.size() == 3 && same_word(args[1], "standby")) return args[2] == "0";
   return args.empty() || (!same_word(args[0], "next") && !same_word(args[0], "point") &&
                           !same_word(args[0], "grouplog") && !same_word(args[0], "protection"));
 }

@@ -65,7 +65,8 @@ Outcome run_psync(LocalCall& call) {
   const auto next_byte = state::parse_integer(call.words[2]);
   if (!next_byte) return call.refuse(state::errors::not_an_integer);
   if (call.client.pipeline().waiting()) return Outcome::held;
-  if (is_loading_import(call.services.view().catalog())) return call.refuse(importing_error);
+  if (is_loading_import(call.services.view().catalog()))
+    return call.refuse(importing_error(call.services.view().catalog()));
   const auto offset = static_cast<uint64_t>(std::clamp<int64_t>(*next_byte, 1, INT64_MAX / 2) - 1);
   const std::string error = followers.add(call.client, call.words[1], offset);
   return error.empty() ? Outcome::done : call.refuse(error);

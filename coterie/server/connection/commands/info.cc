@@ -284,6 +284,13 @@ std::string persistence_section(const Facts& facts) {
     out.add("standby_of", readable(standby->primary));
     out.add("standby_lag_ms", standby->until ? standby->lag_ms(facts.services.now().wall) : -1);
     out.add("standby_consistent", standby->is_consistent ? 1 : 0);
+    out.add("standby_fenced", standby->is_fenced ? 1 : 0);
+  }
+  if (facts.status.copied_until)
+    out.add("standby_copied_until", facts.status.copied_until->ms / 1'000);
+  for (const node::JobStatus& job : facts.status.jobs) {
+    out.add(fmt::format("{}_job_node", job.name), job.node.value);
+    out.add(fmt::format("{}_job_problem", job.name), job.problem);
   }
   if (const node::ErasureStatus& erasure = facts.status.erasure; erasure.asked.ms > 0) {
     out.add("erase_in_progress", erasure.unfinished.empty() ? 0 : 1);

@@ -48,7 +48,7 @@ Outcome run_cluster_keys_in_slot(LocalCall& call) {
   const node::StateSnapshot state = call.services.view().snapshot();
   if (state == nullptr) return call.refuse("CLUSTERDOWN The cluster is down");
   if (is_loading_import(call.services.view().catalog()) && !call.client.info().reads_import)
-    return call.refuse(importing_error);
+    return call.refuse(importing_error(call.services.view().catalog()));
   if (state::shard_map(state->data()) != nullptr)
     return ask_group_for_keys(call, static_cast<uint16_t>(*slot), call.words.subspan(3));
   if (call.services.settings().witness) return call.refuse(node::witness_error);

@@ -151,7 +151,8 @@ Outcome run_sync(LocalCall& call) {
     return refuse_replication(call);
   if (client.pipeline().waiting()) return Outcome::held;
   FunctionPlan plan{[&services = call.services, &client](Reply answer) {
-    if (is_loading_import(services.view().catalog())) answer = reply_error(importing_error);
+    if (is_loading_import(services.view().catalog()))
+      answer = reply_error(importing_error(services.view().catalog()));
     if (!is_error(answer)) answer = begin_export(services, client);
     if (answer.empty()) return reply_ok();
     client.deliver(answer);

@@ -110,6 +110,13 @@ void add_drained_groups(const node::NodeStatus& status, const node::Shards& shar
   out["groups_led"] = std::move(led);
 }
 
+boost::json::object jobs_json(const std::vector<node::JobStatus>& jobs) {
+  boost::json::object out;
+  for (const node::JobStatus& job : jobs)
+    out[job.name] = {{"node", job.node.value}, {"problem", job.problem}};
+  return out;
+}
+
 }  // namespace
 
 std::string status_json(const node::NodeStatus& status, const node::Shards* shards,
@@ -169,8 +176,11 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
   if (const auto& standby = status.standby) {
     out["standby"] = {{"primary", standby->primary},
                       {"until_ms", standby->until.value_or(WallTime{}).ms},
-                      {"consistent", standby->is_consistent}};
+                      {"consistent", standby->is_consistent},
+                      {"fenced", standby->is_fenced}};
   }
+  if (status.copied_until) out["copied_until_ms"] = status.copied_until->ms;
+  if (!status.jobs.empty()) out["jobs"] = jobs_json(status.jobs);
   if (!status.preferred_zone.empty()) out["preferred_zone"] = status.preferred_zone;
   if (status.state_digest) out["state_digest"] = fmt::format("{:016x}", *status.state_digest);
   if (!status.group_digests.empty()) out["group_digests"] = digests_json(status.group_digests);

@@ -7,6 +7,8 @@
 
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/node/messages/catalog.h"
+#include "coterie/server/state/data/standby.h"
 
 namespace coterie::server {
 
@@ -15,6 +17,8 @@ namespace {
 constexpr std::string_view the_only_shard = "[\"1\"]";
 // ioredis gives up for good if +switch-master comes while it waits for the primary's address.
 constexpr Duration announce_delay = milliseconds(500);
+// The writes under way are answered by then, and the other cluster has usually been promoted.
+constexpr Duration dismissal_delay = milliseconds(300);
 
 bool takes_pushes(const Client& connection) {
   return connection.info().protocol == resp::Protocol::resp3;
@@ -58,10 +62,13 @@ void Failovers::turn() {
     if (leader) {
       push_failover(false);
       announce_at_ = context_.now().monotonic + (announced_ ? announce_delay : Duration{});
-      announce_up_to_ = clients_.all().empty() ? 0 : clients_.all().rbegin()->first;
+      announce_up_to_ = youngest_client();
     }
   }
-  if (leader && context_.now().monotonic >= announce_at_) announce(Topology(context_).primary);
+  follow_role();
+  if (context_.now().monotonic >= dismiss_at_) dismiss_clients();
+  if (leader && is_standby_ != true && context_.now().monotonic >= announce_at_)
+    announce(Topology(context_).primary);
   if (waiting_.empty() || electing()) return;
   for (const Waiting& waiting : std::exchange(waiting_, {})) {
     Client* connection = clients_.find(waiting.client);
@@ -69,6 +76,38 @@ void Failovers::turn() {
     ReplyBuilder reply;
     waiting.describe(Topology(context_, connection), reply);
     connection->on_answer(waiting.sequence, reply.take());
+  }
+}
+
+ClientId Failovers::youngest_client() const {
+  return clients_.all().empty() ? 0 : clients_.all().rbegin()->first;
+}
+
+void Failovers::follow_role() {
+  const node::Catalog* catalog = context_.view().catalog();
+  if (catalog == nullptr) return;
+  const bool is_standby = state::is_standby(catalog->data());
+  if (std::exchange(is_standby_, is_standby) != !is_standby) return;
+  if (!is_standby) {
+    announced_ = Endpoint{.node = {}, .id = {}, .host = "?"};
+    announce_at_ = context_.now().monotonic + announce_delay;
+    announce_up_to_ = youngest_client();
+  } else if (!state::is_partial_standby(catalog->data())) {  // otherwise it was no one's primary
+    dismiss_at_ = context_.now().monotonic + dismissal_delay;
+    dismiss_up_to_ = youngest_client();
+  }
+}
+
+void Failovers::dismiss_clients() {
+  dismiss_at_ = Instant::never();
+  if (is_standby_ != true) return;
+  for (const auto& [id, client] : clients_.all()) {
+    const ClientInfo& info = client->info();
+    const bool has_chosen_the_primary =
+        info.uses_data || (client->subscriptions().any() && info.use != ClientInfo::Use::sentinel);
+    if (id > dismiss_up_to_ || !has_chosen_the_primary || info.reads_backup || info.follows)
+      continue;
+    client->pipeline().blocked() ? close(*client) : client->close_when_sent();
   }
 }
 
@@ -140,6 +179,7 @@ void Failovers::announce(const Endpoint& primary) {
       "+switch-master",
       fmt::format("{} {} {} {} {}", name, former->host, former->port, primary.host, primary.port),
       announce_up_to_);
+  if (!former->node) return;
   publish_("+slave",
            fmt::format("slave {} {} {} @ {} {} {}", former->address(), former->host, former->port,
                        name, primary.host, primary.port),

@@ -1,6 +1,9 @@
 // What clients learn of a change of leader, and of the stop of their node: the events of Sentinel
 // (+switch-master), and the push messages of CLIENT MAINT_NOTIFICATIONS. Those who ask for the
 // primary during an election wait for its result, as their writes do.
+//
+// When the cluster trades roles with its standby, its clients must look for the primary again. So the old
+// primary closes their connections, as Sentinel has a demoted Redis do, and the new one announces itself.
 #pragma once
 
 #include <cstdint>
@@ -80,6 +83,9 @@ class Failovers {
   };
 
   bool electing() const;
+  void follow_role();
+  void dismiss_clients();
+  ClientId youngest_client() const;
   void push_failover(bool begins);
   void end_failover(Client& connection, Listener& listener);
   void announce(const Endpoint& primary);
@@ -92,7 +98,10 @@ class Failovers {
   Instant announce_at_ = Instant::never();
   ClientId announce_up_to_ = 0;        // younger clients know the new primary
   std::optional<Endpoint> announced_;  // the last primary
-  int64_t last_number_ = 0;            // of a notification
+  std::optional<bool> is_standby_;     // as of the last turn. None: not known yet
+  Instant dismiss_at_ = Instant::never();
+  ClientId dismiss_up_to_ = 0;
+  int64_t last_number_ = 0;  // of a notification
   int64_t moving_number_ = 0;
   std::map<ClientId, Listener> listeners_;
   std::vector<Waiting> waiting_;  // one for a connection at most

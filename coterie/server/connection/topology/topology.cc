@@ -10,6 +10,7 @@
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/node/messages/shards.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
@@ -55,6 +56,21 @@ bool shows_roles(const NodeContext& context, const Client& asker) {
   if (asker.info().direct) return newest_map(context) == nullptr;
   const Personality personality = context.settings().personality;
   return personality == Personality::cluster || personality == Personality::sentinel;
+}
+
+bool appears_as_standby(const NodeContext& context, const Client& asker) {
+  return is_in_standby(context) && personality_for(context, asker) != Personality::cluster;
+}
+
+// The server of which a node that takes no writes calls itself a replica. A standby knows no address.
+std::optional<Endpoint> outside_primary(const NodeContext& context, const Client& asker) {
+  if (const auto& successor = context.settings().successor)
+    return Endpoint{.node = {}, .id = {}, .host = successor->first, .port = successor->second};
+  if (!appears_as_standby(context, asker)) return std::nullopt;
+  const std::optional<node::StandbyStatus> standby = context.view().status().standby;
+  const bool is_followed = standby && standby->until &&
+                           standby->lag_ms(context.now().wall) <= node::standby_lag_ms_tolerated;
+  return Endpoint{.node = {}, .id = {}, .host = "?", .online = is_followed};
 }
 
 // Those that this node names as its own.
@@ -132,6 +148,11 @@ std::vector<Endpoint> Topology::all() const {
   return nodes;
 }
 
+bool is_in_standby(const NodeContext& context) {
+  const node::Catalog* catalog = context.view().catalog();
+  return catalog != nullptr && state::is_standby(catalog->data());
+}
+
 Personality personality_for(const NodeContext& context, const Client& asker) {
   return asker.info().direct ? Personality::cluster : context.settings().personality;
 }
@@ -141,7 +162,7 @@ std::string_view mode_name(const NodeContext& context, const Client& asker) {
 }
 
 bool appears_as_replica(const NodeContext& context, const Client& asker) {
-  if (context.settings().witness) return true;
+  if (context.settings().witness || appears_as_standby(context, asker)) return true;
   if (!shows_roles(context, asker)) return false;
   const node::NodeStatus status = context.view().status();
   return status.leader != status.node;
@@ -158,13 +179,13 @@ std::string replication_info(const NodeContext& context, const Client& asker,
                              std::span<const ShownReplica> followers) {
   const node::NodeStatus status = context.view().status();
   std::string text = "role:master\r\n";
-  if (const auto& successor = context.settings().successor) {
+  if (const std::optional<Endpoint> outside = outside_primary(context, asker)) {
     // With this priority, Sentinel never promotes it.
     text = fmt::format(
-        "role:slave\r\nmaster_host:{}\r\nmaster_port:{}\r\nmaster_link_status:down\r\n"
+        "role:slave\r\nmaster_host:{}\r\nmaster_port:{}\r\nmaster_link_status:{}\r\n"
         "master_sync_in_progress:0\r\nslave_repl_offset:0\r\nslave_priority:0\r\n"
         "slave_read_only:1\r\n",
-        successor->first, successor->second);
+        outside->host, outside->port, outside->online ? "up" : "down");
   } else if (appears_as_replica(context, asker)) {
     const Endpoint primary = Topology(context, &asker).primary;
     text = fmt::format(
@@ -189,13 +210,9 @@ std::string replication_info(const NodeContext& context, const Client& asker,
 void reply_role(const NodeContext& context, const Client& asker,
                 std::span<const ShownReplica> followers, ReplyBuilder& reply) {
   const auto offset = static_cast<int64_t>(context.view().status().applied.value);
-  if (const auto& successor = context.settings().successor;
-      successor || appears_as_replica(context, asker)) {
-    Endpoint primary = Topology(context, &asker).primary;
-    if (successor) {
-      std::tie(primary.host, primary.port) = *successor;
-      primary.online = false;
-    }
+  if (const std::optional<Endpoint> outside = outside_primary(context, asker);
+      outside || appears_as_replica(context, asker)) {
+    const Endpoint primary = outside ? *outside : Topology(context, &asker).primary;
     reply.array(5);
     reply.bulk("slave");
     reply.bulk(primary.host);

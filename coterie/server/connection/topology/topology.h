@@ -57,6 +57,10 @@ struct Topology {
   std::vector<Endpoint> all() const;  // the primary first
 };
 
+// Whether the cluster is a standby. It then names no primary, and each node calls itself a replica, except to
+// Cluster clients, which could not read without a primary.
+bool is_in_standby(const NodeContext& context);
+
 // At the cluster port it is `cluster`, and otherwise Settings::personality.
 Personality personality_for(const NodeContext& context, const Client& asker);
 

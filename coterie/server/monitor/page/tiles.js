@@ -14,7 +14,7 @@ function groupsTile({dataGroups, lostGroups}) {
   return tile("Groups available", `${dataGroups.length - lostGroups.length} of ${dataGroups.length}`, detail, lostGroups.length > 0 ? "error" : "");
 }
 
-// Each gets what describe() returns, and returns a tile or nothing.
+// Each gets what describe() returns, and returns tiles or nothing.
 const TILES = [
   ({shards, leader, term}) => tile(shards ? "Control leader" : "Leader", leader ? `Node ${leader}` : "None", `term ${term}`, leader ? "" : "error"),
   ({shards, voters, isCutOff}) => tile("Voters reachable", `${voters.reached} of ${voters.all}`, `${voters.majority} needed${shards ? " for control" : ""}`,
@@ -22,6 +22,7 @@ const TILES = [
   cluster => cluster.shards && groupsTile(cluster),
   ({standby}) => standby && tile("Standby lag", standby.lag === null ? "No copy" : span(standby.lag), "behind " + standby.primary.slice(0, 8),
                                  isStandbyBehind(standby) ? "warning" : ""),
+  ({copiedAge}) => copiedAge !== null && tile("Standby heard", span(copiedAge) + " ago", "it had all writes until then", isStandbyBehind({lag: copiedAge}) ? "warning" : ""),
   ({nodes}) => tile("Requests", amount(Math.round(sum(nodes, node => node.loadNow?.requests))) + "/s", counted(sum(nodes, node => node.state?.clients), "client")),
   ({data, lostGroups, isCutOff}) =>
     tile("Keys", data.keys < 1e7 ? data.keys.toLocaleString("en") : amount(data.keys), isCutOff || lostGroups.length > 0 ? "as last known" : "in all databases"),
@@ -29,8 +30,9 @@ const TILES = [
   ({nodes}) => nodes.some(node => node.state?.storedBytes) && tile("Values on disk", bytes(sum(nodes, node => node.state?.storedBytes)), "on all nodes together"),
   ({data}) => tile("Last backup", data.backupAge === null ? "None" : span(data.backupAge) + " ago",
                    data.verifiedBackupAge === null ? "none verified" : `verified ${span(data.verifiedBackupAge)} ago`),
+  ({jobs}) => jobs.map(({name, node, problem}) => tile(name === "backup" ? "Backup job" : "Standby job", problem ? "Failing" : "Running", `on node ${node}`, problem ? "warning" : "")),
 ];
 
 export function showTiles(cluster) {
-  fill(byId("figures"), TILES.map(make => make(cluster)).filter(Boolean));
+  fill(byId("figures"), TILES.flatMap(make => make(cluster)).filter(Boolean));
 }

@@ -52,6 +52,8 @@ const CHECKS = [
   ["warning", ofNodes(node => node.reachable && isBehind(node) && `is ${span(node.lag.ms)} behind`)],
   ["warning", ({standby}) => standby && isStandbyBehind(standby) &&
     (standby.lag === null ? "This standby cluster has not finished its first copy" : `This standby cluster is ${span(standby.lag)} behind its primary`)],
+  ["warning", ({copiedAge}) => copiedAge !== null && isStandbyBehind({lag: copiedAge}) && `The standby has got no writes of the last ${span(copiedAge)}`],
+  ["warning", ({jobs}) => jobs.filter(job => job.problem).map(job => `The ${job.name} job on node ${job.node} is failing: ${job.problem}`)],
   ["warning", ({work}) => stuckWork(work)],
   ["warning", ofNodes(node => node.draining && "is drained for maintenance")],
   ["warning", ofNodes(node => node.reachable && node.slow && "has much slower links or a much slower disk than the others")],

@@ -123,10 +123,18 @@ struct StandbyStatus {
   std::string primary = {};            // its cluster's id
   std::optional<WallTime> until = {};  // it has all writes from before. None: no copy has ended
   bool is_consistent = false;          // its data are those of one moment
+  bool is_fenced = false;              // it was the primary until a promotion, and is not followed
 
   int64_t lag_ms(WallTime now) const {
     return until && now.ms > until->ms ? now.ms - until->ms : 0;
   }
+};
+
+// Of a job that the cluster runs (state/data/jobs.h).
+struct JobStatus {
+  std::string_view name;
+  NodeId node;          // that runs it, or has run it last
+  std::string problem;  // empty: it works
 };
 
 // Of the requests to erase deleted data from all disks of the cluster.
@@ -142,6 +150,7 @@ struct ErasureStatus {
 // Beyond these, the log, the console and `coterie doctor` warn. A running import takes a step every minute.
 inline constexpr int64_t log_time_ahead_ms_tolerated = 10'000;
 inline constexpr int64_t import_silence_ms_tolerated = 120'000;
+inline constexpr int64_t standby_lag_ms_tolerated = 60'000;
 
 struct NodeStatus {
   NodeId node;
@@ -189,6 +198,8 @@ struct NodeStatus {
   std::optional<int64_t> import_silent_ms =
       {};                                     // since its last step; none: no import is unfinished
   std::optional<StandbyStatus> standby = {};  // none: the cluster takes writes
+  std::optional<WallTime> copied_until = {};  // by its standby, as last reported. None: it has none
+  std::vector<JobStatus> jobs = {};
   std::vector<GroupDigest> group_digests = {};  // only filled in with `state_digest`
 };
 

@@ -26,6 +26,8 @@ auto place_of_name(Accounts& by_name, std::string_view name) {
   });
 }
 
+constexpr uint32_t job_user_id = Caller::confirmed;  // the serial numbers end below it
+
 // Whether somebody who could log in before cannot any more.
 bool locks_out(const acl::User& before, const acl::User& after) {
   if (!before.on) return false;
@@ -68,14 +70,20 @@ const Users::Slot* Users::slot_of(uint32_t id) const {
   return slot != by_id_.end() && slot->id == id ? &*slot : nullptr;
 }
 
+const SharedAccount& Users::of_jobs() {
+  static const SharedAccount account = std::make_shared<const Account>(
+      Account{.id = job_user_id, .name = "(a job)", .rules = acl::unrestricted_user()});
+  return account;
+}
+
 const Account* Users::find(uint32_t id) const {
   const Slot* slot = slot_of(id);
-  return slot == nullptr ? nullptr : slot->account.get();
+  return slot != nullptr ? slot->account.get() : id == job_user_id ? of_jobs().get() : nullptr;
 }
 
 SharedAccount Users::share(uint32_t id) const {
   const Slot* slot = slot_of(id);
-  return slot == nullptr ? nullptr : slot->account;
+  return slot != nullptr ? slot->account : id == job_user_id ? of_jobs() : nullptr;
 }
 
 SharedAccount Users::named(std::string_view name) const {

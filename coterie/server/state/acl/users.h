@@ -68,6 +68,10 @@ class Users {
   Users();                        // has the default user, who may do everything
   static const Users& initial();  // the same: what a state without a table stands for
 
+  // The cluster's own jobs (data/jobs.h) may do everything. Their account is found only by its id, which no
+  // other can get, so no client can log in to it or change it.
+  static const SharedAccount& of_jobs();
+
   // nullptr: there is no such user.
   const Account* find(uint32_t id) const;
   SharedAccount share(uint32_t id) const;

@@ -33,7 +33,7 @@ constexpr SettingSyntax script_steps_of_level_4 = syntax::integer(10'000, 1'000'
 // About what Redis does in ten seconds.
 constexpr int64_t default_script_steps_of_level_5 = 5'000'000'000;
 
-constexpr ClusterSetting of_pauses(std::string_view name, int64_t ClusterSettings::*field) {
+constexpr ClusterSetting of_pauses(std::string_view name, int64_t ClusterSettings::* field) {
   return {name, field, syntax::integer(), {}, first_level_of(Feature::cluster_pauses)};
 }
 
@@ -42,13 +42,27 @@ Result<void> check_renamings(std::string_view list) {
   return {};
 }
 
+constexpr ClusterSetting of_record(std::string_view name, Feature feature,
+                                   std::string ClusterSettings::* field) {
+  const auto any_text = [](std::string_view) { return Result<void>(); };
+  return {name, nullptr, {}, {}, first_level_of(feature), field, any_text};
+}
+
 // The first ones: they are stored as the others, but no client names or sees them.
-constexpr size_t hidden_settings = 4;
+constexpr size_t hidden_settings = 8;
 
 constexpr ClusterSetting setting_table[] = {
     of_pauses("pause-mode", &ClusterSettings::pause_mode),
     of_pauses("pause-until", &ClusterSettings::pause_until_ms),
     of_pauses("pause-changes", &ClusterSettings::pause_changes),
+    of_record("backup-job", Feature::jobs, &ClusterSettings::backup_job),
+    of_record("standby-job", Feature::jobs, &ClusterSettings::standby_job),
+    of_record("promotion", Feature::promotions, &ClusterSettings::promotion),
+    {"standby-until",
+     &ClusterSettings::standby_until_ms,
+     syntax::integer(),
+     {},
+     first_level_of(Feature::promotions)},
     {renamed_commands_setting,
      nullptr,
      {},

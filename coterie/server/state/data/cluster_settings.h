@@ -95,6 +95,9 @@ struct ClusterSettings {
   TimeResets time_resets = {};
   // CLIENT PAUSE, from feature level 19 on (pauses.h).
   int64_t pause_mode = 0, pause_until_ms = 0, pause_changes = 0;
+  std::string backup_job = {}, standby_job = {};  // as JobRecord::text() in jobs.h
+  std::string promotion = {};                     // as Promotion::text() in standby.h
+  int64_t standby_until_ms = 0;  // how far this cluster's standby has come; 0: it has none
 
   // The feature level whose defaults apply; at least 4. It follows the state's level and is not encoded.
   uint16_t defaults_level = 4;
@@ -122,12 +125,12 @@ const ClusterSettings& default_cluster_settings(uint16_t feature_level = 4);
 
 struct ClusterSetting {
   std::string_view name;
-  int64_t ClusterSettings::*field;
+  int64_t ClusterSettings::* field;
   SettingSyntax syntax;
   std::string_view alias = {};  // an older name
   uint16_t feature_level = 4;   // below it, entries do not know the setting
   // For a text, which may be empty, these replace `field` and `syntax`.
-  std::string ClusterSettings::*text_field = nullptr;
+  std::string ClusterSettings::* text_field = nullptr;
   Result<void> (*check_text)(std::string_view) = nullptr;
 
   // The text of this value in SettingValues.

@@ -42,7 +42,10 @@ void reply_import_status(const StateData& state, const ImportTarget& target, Rep
       {"used-bytes", target.used_bytes},
       {"limit-bytes", target.limit_bytes},
       {"time-ms", static_cast<uint64_t>(state.now_ms)}};
-  reply.map(std::size(texts) + std::size(numbers) + (record.is_standby ? 1 : 0));
+  const bool has_promotions = state.has(Feature::promotions);
+  reply.map(std::size(texts) + std::size(numbers) + (record.is_standby ? 1 : 0) +
+            (has_promotions ? 1 : 0));
+  if (has_promotions) reply.bulk("promotion"), reply.bulk(state.settings.promotion);
   if (record.is_standby) reply.bulk("standby-owner"), reply.bulk(record.owner);
   for (const auto& [name, text] : texts) reply.bulk(name), reply.bulk(text);
   for (const auto& [name, number] : numbers)

@@ -14,7 +14,7 @@ bool can_be_imported(const CommandDefinition& command, uint16_t feature_level) {
 }
 
 const CommandDefinition* standby_command(const CommandTable& table, std::string_view name) {
-  for (uint16_t number = standby_catalog_number; number <= standby_filter_number; ++number) {
+  for (uint16_t number = standby_catalog_number; number <= standby_writers_number; ++number) {
     if (table.by_number(number)->name == name) return table.by_number(number);
   }
   return nullptr;

@@ -16,6 +16,7 @@ inline constexpr uint16_t standby_catalog_number = 1294;
 inline constexpr uint16_t standby_names_number = 1295;
 inline constexpr uint16_t standby_revision_number = 1296;
 inline constexpr uint16_t standby_filter_number = 1297;
+inline constexpr uint16_t standby_writers_number = 1298;
 
 using ImportWords = std::span<const std::string_view>;
 

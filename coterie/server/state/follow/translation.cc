@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/follow/repetition.h"
 
 namespace coterie::state::follow {
@@ -135,8 +136,9 @@ void Translation::compare_copies(CommandWriter& out) {
   std::vector<KeyDiffer::Table> tables;
   for (uint8_t db = 0; db < databases; ++db) {
     if (records_in(before(), db) + records_in(after(), db) == 0) continue;
-    // A Redis may have FLUSHDB disabled, so it gets that only if a client has sent it.
-    if (target_.is_coterie() && records_in(after(), db) == 0) {
+    // A Redis may have FLUSHDB disabled, so it gets that only if a client has sent it. In a standby
+    // it must not remove a staged round.
+    if (target_.is_coterie() && records_in(after(), db) == 0 && db != staged_round_db) {
       select(out, db);
       out.command("FLUSHDB", "ASYNC");
       continue;

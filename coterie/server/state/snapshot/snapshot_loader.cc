@@ -451,7 +451,8 @@ Result<State> SnapshotLoader::finish() {
   impl_->state.sessions.restore_last_id(SessionId(impl_->last_session));
   impl_->state.waiters.restore_last_id(impl_->last_waiter);
   const std::shared_ptr<StoredValues>& values = impl_->stored.values;
-  if (values != nullptr && (!values->empty() || impl_->state.settings.tiering))
+  if (values != nullptr &&
+      (!values->empty() || impl_->state.settings.tiering || values->ignores_tiering))
     impl_->state.stored_values = values;
   State state(std::move(impl_->state));
   impl_ = std::make_unique<Impl>();

@@ -178,7 +178,7 @@ bool StoredFrames::read_blocks(snapshot::FrameReader& in, Value* stream,
 }
 
 void StoredFrames::store_if_short(const StateData& state, Value& value, bool is_complete) {
-  if (values == nullptr || !state.settings.tiering) return;
+  if (values == nullptr || !(state.settings.tiering || values->ignores_tiering)) return;
   const bool is_stream = value.is(ValueType::stream);
   // Half of a collection's two orders is no value yet, but its leaves can be stored.
   const bool has_own_trees = trees.has_value();

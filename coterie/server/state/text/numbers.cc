@@ -29,6 +29,16 @@ bool parse_unsigned(std::string_view text, uint64_t& value, int base) {
   return fault == std::errc{} && end == text.data() + text.size();
 }
 
+bool take_numbers(std::string_view& text, std::span<int64_t> numbers) {
+  for (int64_t& number : numbers) {
+    const size_t end = text.find(' ');
+    number = parse_integer(text.substr(0, end)).value_or(-1);
+    if (end == std::string_view::npos || number < 0) return false;
+    text.remove_prefix(end + 1);
+  }
+  return true;
+}
+
 std::optional<uint64_t> parse_cursor(std::string_view text) {
   const bool minus = !text.empty() && text[0] == '-';
   if (!text.empty() && (text[0] == '-' || text[0] == '+')) {

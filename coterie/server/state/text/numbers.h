@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 
 namespace coterie::state {
@@ -14,6 +15,10 @@ std::optional<int64_t> parse_integer(std::string_view text);
 
 // Nothing but digits, within uint64. False otherwise.
 bool parse_unsigned(std::string_view text, uint64_t& value, int base = 10);
+
+// Removes one number for each of `numbers` from the front of `text`, each with the space behind it. False: one is
+// missing or negative.
+bool take_numbers(std::string_view& text, std::span<int64_t> numbers);
 
 // A scan cursor: decimal digits within uint64, as C reads an unsigned number: a sign is taken, and
 // nothing at all is zero. None otherwise.

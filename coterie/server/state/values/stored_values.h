@@ -106,6 +106,7 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   uint64_t gathered_bytes = 0;    // in that command's result, for which the cache gives way
   bool is_beyond_repair = false;  // no peer has the missing values, so nobody should wait for them
   bool has_no_peers = false;
+  bool ignores_tiering = false;  // a loader stores the values of a state without tiering too
   uint32_t read_ahead_bytes = read_ahead_bytes_max;  // further values are read when they are used
 
  private:

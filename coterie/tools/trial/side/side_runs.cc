@@ -19,6 +19,8 @@ namespace coterie::trial {
 
 namespace {
 
+constinit Rehearsal given_rehearsal = nullptr;
+
 std::optional<std::string> run_bare_raft(uint64_t seed) {
   Random random(seed);
   raft::ChaosOptions options{.seed = random.next(), .beats = random.chance(0.5)};
@@ -92,6 +94,8 @@ std::optional<std::string> run_side(uint64_t seed, uint64_t number,
 
 }  // namespace
 
+void use_rehearsals(Rehearsal rehearse) { given_rehearsal = rehearse; }
+
 std::optional<std::string> run_sides(const Plan& plan,
                                      const std::function<void(const std::string&)>& narrate) {
   // The check of reach is about whole clusters, so the marks that side runs take must not count.
@@ -102,6 +106,8 @@ std::optional<std::string> run_sides(const Plan& plan,
   std::optional<std::string> wrong;
   for (uint64_t number = 0; number < plan.knobs.side_runs && !wrong; ++number)
     wrong = run_side(plan.seed, number, narrate);
+  if (!wrong && plan.knobs.side_runs > 0 && given_rehearsal != nullptr)
+    wrong = given_rehearsal(plan.seed);
   if (!wrong && plan.knobs.lone_entries > 0) wrong = try_lone_state(plan);
   if (!wrong && plan.knobs.bare_rounds > 0) wrong = run_bare_trial(plan);
   for (const auto& [site, before] : counts_before) site.count->store(before);

@@ -7,7 +7,7 @@
 //   - bare logs that share a journal (log_run.h);
 //   - an incident that an operator meets on up to four nodes (incidents.h).
 //
-// Some plans also have a lone state (lone/lone_state.h), or bare groups (shards/bare/bare_trial.h).
+// Some seeds also have a rehearsal (tools/rehearsal). Some plans also have a lone state (lone/lone_state.h), or bare groups (shards/bare/bare_trial.h).
 #pragma once
 
 #include <functional>
@@ -22,6 +22,10 @@ namespace coterie::trial {
 inline bool has_side_runs(const Plan& plan) {
   return plan.knobs.side_runs > 0 || plan.knobs.lone_entries > 0 || plan.knobs.bare_rounds > 0;
 }
+
+// Only a program that links the operator's programs can give them. Until then there are none.
+using Rehearsal = std::optional<std::string> (*)(uint64_t seed);
+void use_rehearsals(Rehearsal rehearse);
 
 // Returns what went wrong. `narrate` may be empty. Of the coverage marks that the side runs take, only those stay
 // counted that need one (checks/reach.h).

@@ -2,6 +2,8 @@
 {{- define "coterie.nodePod" -}}
 {{- $name := include "coterie.name" . -}}
 {{- $scheme := .Values.tls.enabled | ternary "HTTPS" "HTTP" -}}
+{{- $backsUp := and .Values.backup.enabled .Values.backup.continuous (not .isWitness) -}}
+{{- $standsBy := and (dig "standby" "of" "" (merge dict .Values)) (not .isWitness) -}}
 metadata:
   labels: {{- merge (include (empty .isWitness | ternary "coterie.nodeLabels" "coterie.witnessLabels") . | fromYaml) .Values.podLabels | toYaml | nindent 4 }}
   annotations: {{- merge (dict "checksum/settings" (toJson .Values.settings | sha256sum)) .Values.podAnnotations | toYaml | nindent 4 }}
@@ -9,6 +11,9 @@ spec:
   {{- include "coterie.pod" . | nindent 2 }}
   {{- with .Values.priorityClassName }}
   priorityClassName: {{ quote . }}
+  {{- end }}
+  {{- with and $backsUp (include "coterie.backupAccount" .) }}
+  serviceAccountName: {{ quote . }}
   {{- end }}
   terminationGracePeriodSeconds: 60
   affinity:
@@ -42,6 +47,10 @@ spec:
             fieldRef: {fieldPath: "metadata.labels['{{ .Values.spread.zoneLabel }}']"}
         # For subcommands under `kubectl exec`. An emptyDir would hold up `kubectl drain`.
         - {name: TMPDIR, value: /var/lib/coterie}
+        {{- if $backsUp }}
+        {{- include "coterie.backupVariables" . | nindent 8 }}
+      {{- include "coterie.backupSecretVariables" . | nindent 6 }}
+        {{- end }}
       args:
         - serve
         - --config=/etc/coterie/settings/coterie.toml
@@ -75,6 +84,12 @@ spec:
         {{- end }}
         {{- if .Values.encryptionSecret }}
         - --encryption-key-file=/etc/coterie/encryption/key
+        {{- end }}
+        {{- if $backsUp }}
+        {{- include "coterie.backupArguments" . | nindent 8 }}
+        {{- end }}
+        {{- if $standsBy }}
+        {{- include "coterie.standbyArguments" .Values.standby | nindent 8 }}
         {{- end }}
       ports:
         - {name: redis, containerPort: 7379}
@@ -124,6 +139,12 @@ spec:
         {{- if .Values.encryptionSecret }}
         - {name: encryption, mountPath: /etc/coterie/encryption, readOnly: true}
         {{- end }}
+        {{- if $backsUp }}
+        {{- include "coterie.backupMounts" . | nindent 8 }}
+        {{- end }}
+        {{- if $standsBy }}
+        - {name: standby, mountPath: /etc/coterie/standby, readOnly: true}
+        {{- end }}
   # Mode 288 is 0440.
   volumes:
     - name: settings
@@ -139,6 +160,13 @@ spec:
     {{- with .Values.encryptionSecret }}
     - name: encryption
       secret: {secretName: {{ quote . }}, defaultMode: 288}
+    {{- end }}
+    {{- if $backsUp }}
+    {{- include "coterie.backupVolumes" . | nindent 4 }}
+    {{- end }}
+    {{- if $standsBy }}
+    - name: standby
+      secret: {secretName: {{ required "standby.of needs standby.secret" .Values.standby.secret | quote }}, defaultMode: 288}
     {{- end }}
 {{- end -}}
 

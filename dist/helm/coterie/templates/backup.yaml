@@ -1,11 +1,8 @@
 {{- if .Values.backup.enabled }}
 {{- $name := printf "%s-backup" (include "coterie.name" .) }}
 {{- $place := .Values.backup.s3.url | default "/var/backups/coterie/data" }}
-{{- $keySecret := .Values.backup.keySecret | default .Values.encryptionSecret }}
 {{- $account := .Values.backup.serviceAccount | default dict }}
-{{- $accountName := $account.name | default ($account.create | default false | ternary $name "") }}
-{{- $variables := dict "AWS_REGION" .Values.backup.s3.region "AWS_ENDPOINT_URL_S3" .Values.backup.s3.endpoint }}
-{{- $_ := set $variables "AWS_CA_BUNDLE" (and .Values.backup.s3.caSecret "/etc/coterie/s3/ca.crt") }}
+{{- $accountName := include "coterie.backupAccount" . }}
 {{- if $account.create }}
 apiVersion: v1
 kind: ServiceAccount
@@ -20,6 +17,7 @@ automountServiceAccountToken: false
 {{- else if $account.annotations }}
 {{- fail "backup.serviceAccount.annotations needs backup.serviceAccount.create" }}
 {{- end }}
+{{- if not .Values.backup.continuous }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -55,20 +53,12 @@ spec:
                 - --accept-loss
                 {{- end }}
                 {{- include "coterie.clientArguments" . | nindent 16 }}
-                {{- if $keySecret }}
+                {{- if include "coterie.backupKeySecret" . }}
                 - --key-file=/etc/coterie/backup/key
                 {{- end }}
-              {{- if and .Values.backup.s3.url .Values.backup.s3.secret }}
-              envFrom:
-                - secretRef: {name: {{ quote .Values.backup.s3.secret }}}
-              {{- end }}
-              {{- if values $variables | compact }}
-              env:
-                {{- range $variable, $value := $variables }}
-                {{- if $value }}
-                - {name: {{ $variable }}, value: {{ quote $value }}}
-                {{- end }}
-                {{- end }}
+              {{- include "coterie.backupSecretVariables" . | nindent 14 }}
+              {{- with include "coterie.backupVariables" . }}
+              env: {{- nindent 16 . }}
               {{- end }}
               resources: {{- .Values.backup.resources | default .Values.resources | toYaml | nindent 16 }}
               volumeMounts:
@@ -77,12 +67,7 @@ spec:
                 {{- if not .Values.backup.s3.url }}
                 - {name: backups, mountPath: /var/backups/coterie}
                 {{- end }}
-                {{- if .Values.backup.s3.caSecret }}
-                - {name: s3, mountPath: /etc/coterie/s3, readOnly: true}
-                {{- end }}
-                {{- if $keySecret }}
-                - {name: key, mountPath: /etc/coterie/backup, readOnly: true}
-                {{- end }}
+                {{- include "coterie.backupMounts" . | nindent 16 }}
           volumes:
             {{- include "coterie.clientVolumes" . | nindent 12 }}
             - name: scratch
@@ -91,16 +76,7 @@ spec:
             - name: backups
               persistentVolumeClaim: {claimName: {{ .Values.backup.volume.existingClaim | default $name | quote }}}
             {{- end }}
-            {{- with .Values.backup.s3.caSecret }}
-            - name: s3
-              secret:
-                secretName: {{ quote . }}
-                items: [{key: ca.crt, path: ca.crt}]
-            {{- end }}
-            {{- with $keySecret }}
-            - name: key
-              secret: {secretName: {{ quote . }}, defaultMode: 288}
-            {{- end }}
+            {{- include "coterie.backupVolumes" . | nindent 12 }}
 {{- if not (or .Values.backup.s3.url .Values.backup.volume.existingClaim) }}
 ---
 apiVersion: v1
@@ -117,5 +93,6 @@ spec:
   {{- end }}
   resources:
     requests: {storage: {{ .Values.backup.volume.size }}}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
@@ -21,18 +22,24 @@ constexpr CommandDefinition backup_definitions[] = {
      .traits = trait_needs_no_disk,
      .sent_as = "coterie|backup",
      .family = Family::internal,
-     .summary = "Records up to when the cluster is backed up, or its backup is verified.",
-     .arguments = "taken | verified unix-time-milliseconds"},
+     .summary = "Records up to when the cluster is backed up, verified, or copied to its standby.",
+     .arguments = "taken | verified | standby unix-time-milliseconds"},
 };
 
 }  // namespace
 
 void record_backup(StateData& state, std::span<const std::string_view> args, ReplyBuilder& reply) {
+  const auto time_ms = parse_integer(args[1]);
+  if (state.has(Feature::promotions) && same_word(args[0], "standby") && time_ms && *time_ms >= 0) {
+    state.settings.standby_until_ms = std::min(*time_ms, state.now_ms);
+    return reply.simple("OK");
+  }
   const bool verified = same_word(args[0], "verified");
   if (!verified && !same_word(args[0], "taken")) return reply.error(errors::syntax);
-  const auto time_ms = parse_integer(args[1]);
   if (!time_ms || *time_ms <= 0) return reply.error(errors::not_an_integer);
-  const int64_t until_ms = std::min(*time_ms, state.now_ms);
+  int64_t until_ms = std::min(*time_ms, state.now_ms);
+  if (state.has(Feature::promotions) && is_standby(state))
+    until_ms = std::min(until_ms, StandbyPosition::parse(state.current_import->position).until_ms);
   BackupTimes& times = state.settings.backups;
   times.taken_ms = std::max(times.taken_ms, until_ms);
   if (verified) times.verified_ms = std::max(times.verified_ms, until_ms);

@@ -1,0 +1,16 @@
+// See rehearsals.h.
+#include "coterie/tools/rehearsal/rehearsals.h"
+
+namespace coterie::rehearsal {
+
+std::optional<std::string> rehearse(uint64_t seed) {
+  constexpr uint64_t seeds_per_turn = 16;
+  const auto named = [](const char* name) {
+    return
+        [name](const std::string& reason) { return std::string("with ") + name + ", " + reason; };
+  };
+  if (seed % seeds_per_turn == 5) return rehearse_standby(seed).transform(named("a standby"));
+  return std::nullopt;
+}
+
+}  // namespace coterie::rehearsal
