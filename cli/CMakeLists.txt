@@ -51,7 +51,7 @@ if(COTERIE_LABS AND COTERIE_LINK_COURSE)
 endif()
 
 add_library(coterie_cli_transfer STATIC ${transfer_sources})
-target_link_libraries(coterie_cli_transfer PUBLIC coterie_cli coterie_backup coterie_standby coterie_import coterie_export coterie_object_store coterie_pipe coterie_map_reduce)
+target_link_libraries(coterie_cli_transfer PUBLIC coterie_cli coterie_backup coterie_standby coterie_undo coterie_import coterie_export coterie_object_store coterie_pipe coterie_map_reduce)
 coterie_precompile(coterie_cli_transfer SETS node)
 coterie_unite(coterie_cli_transfer)
 

@@ -53,7 +53,8 @@ constexpr Subcommand for_operating[] = {
 
 constexpr Subcommand for_moving[] = {
     {"backup", nullptr, "back up a running cluster, once or continuously; verify a backup", true},
-    {"restore", nullptr, "build a new cluster from a backup, at any point in time", true},
+    {"restore", nullptr, "build a new cluster from a backup, or bring keys back into a running one",
+     true},
     {"standby", nullptr, "keep a second cluster up to date, and switch to it", true},
     {"import", nullptr, "copy the data of Redis or Valkey, from a server or an RDB file", true},
     {"export", nullptr, "write an RDB file for a given version of Redis or Valkey", true},

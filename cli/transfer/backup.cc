@@ -58,6 +58,9 @@ void declare_backup_flags(Flags& flags, BackupWishes& wishes) {
       "damaged\n"
       "      coterie backup list --from PLACE [OPTIONS]     show the spans of time that can be "
       "restored\n"
+      "      coterie backup history --from PLACE [OPTIONS]  list what has changed a key or a "
+      "prefix\n"
+      "      coterie backup show --from PLACE [OPTIONS]     show a key as it was at a past time\n"
       "S3 takes its settings and credentials from where the tools of AWS take them, such as "
       "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.\n"
       "SIGHUP makes --continuous read its key again.");
@@ -121,7 +124,7 @@ Result<backup::BackupOptions> backup_options(const Flags& flags, const BackupWis
 
 void catch_backup_signals() {
   catch_stop_signals();
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = [](int) { stop_requests.reload = true; };
   action.sa_flags = SA_RESTART;
   ::sigaction(SIGHUP, &action, nullptr);
@@ -235,6 +238,8 @@ int report_backup(const backup::BackupReport& report, const BackupWishes& wishes
 int back_up(Arguments arguments) {
   if (!arguments.empty() && arguments[0] == "verify") return verify_backup(arguments.subspan(1));
   if (!arguments.empty() && arguments[0] == "list") return list_backups(arguments.subspan(1));
+  if (!arguments.empty() && arguments[0] == "history") return list_history(arguments.subspan(1));
+  if (!arguments.empty() && arguments[0] == "show") return show_past_key(arguments.subspan(1));
   Flags flags(
       std::string(backup_command),
       "Takes a consistent backup of a running cluster. Where there is a backup already, only "

@@ -67,5 +67,7 @@ std::string left_out_text(const backup::PartHeader& header);
 boost::json::array left_out_json(const backup::PartHeader& header);
 
 int list_backups(Arguments arguments);
+int list_history(Arguments arguments);
+int show_past_key(Arguments arguments);
 
 }  // namespace coterie::cli

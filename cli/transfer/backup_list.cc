@@ -85,7 +85,9 @@ void print_findings(const backup::Findings& findings, bool json) {
                            {"problems", boost::json::value_from(findings.problems)}}));
   } else if (findings.count == 0) {
     fmt::print(
-        "the log in this backup has no such command; those that scripts call are not in it\n");
+        "the log in this backup has no such command. It lacks those that scripts call, and that of "
+        "a standby has only their effects. `coterie backup history` lists all changes of a key or "
+        "a prefix\n");
   }
 }
 

@@ -1,4 +1,4 @@
-// coterie restore: builds the first node of a new cluster from a backup.
+// coterie restore: builds the first node of a new cluster from a backup. Its other form is in restore_keys.h.
 #include <algorithm>
 #include <chrono>
 #include <csignal>
@@ -14,6 +14,7 @@
 #include "cli/serve/encryption_options.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
+#include "cli/transfer/restore_keys.h"
 #include "cli/transfer/restore_losses.h"
 #include "coterie/base/text/losses.h"
 #include "coterie/base/text/readable.h"
@@ -165,7 +166,8 @@ Result<void> Restore::demand_safeguards(const backup::Replayed& replayed,
 void Restore::summarize(const backup::Replayed& replayed, const state::State& control) {
   restored_.snapshot = replayed.snapshot;
   restored_.index = replayed.state.applied();
-  restored_.until_ms = replayed.until_ms;
+  const auto standby = backup::standby_moment_of(replayed.state);
+  restored_.until_ms = standby ? standby->until_ms : replayed.until_ms;
   restored_.keys = replayed.keys() - (wishes_.has_control_group() ? 0 : control.keys());
   restored_.digests_compared = replayed.digests_compared;
   restored_.tokens_above = control.revision().value;
@@ -430,19 +432,23 @@ int restore(Arguments arguments) {
   Flags flags(
       std::string(restore_command),
       "Builds the data directory of a new cluster's first node from a backup. Further nodes "
-      "start empty and copy from it.");
+      "start empty and copy from it. With --url, it brings some keys back into a running cluster "
+      "instead.");
   RestoreWishes wishes;
   std::string at, nodes;
-  bool json = false;
   declare_restore_flags(flags, wishes, at, nodes);
   const BackupKeyFlags key_flags(flags);
-  flags.on("--json", json, "print the result as JSON");
+  const KeyRestore key_restore(flags);
   if (const auto code = flags.parse(arguments)) return *code;
+  const bool json = key_restore.json();
   const auto wrong = [json](const std::string& mistake) {
     return wrong_backup_flags(restore_command, mistake, json);
   };
-  if (wishes.from.empty() || wishes.data.empty())
-    return wrong("name the backup with --from, and an empty data directory with --data");
+  if (wishes.from.empty() || (wishes.data.empty() && !key_restore.is_asked_for())) {
+    return wrong(
+        "name the backup with --from, and an empty data directory with --data or a running cluster "
+        "with --url");
+  }
   if (wishes.node == 0) return wrong("--node: a node is a number from 1 on");
   if (flags.given("--nodes")) {
     const auto numbers = read_numbers(nodes);
@@ -462,6 +468,10 @@ int restore(Arguments arguments) {
         "--at and --chain need a directory or a bucket: a file or a pipe holds one snapshot");
   const auto backup_keys = key_flags.read();
   if (!backup_keys) return report_failure(restore_command, backup_keys.error(), json);
+  if (key_restore.is_asked_for()) {
+    return key_restore.run(
+        {wishes.from, wishes.chain, wishes.moment, backup_keys->get(), wishes.accepts_loss});
+  }
   const auto directory_keys = keys_of_directory(wishes.settings);
   if (!directory_keys) return report_failure(restore_command, directory_keys.error(), json);
   wishes.backup_keys = *backup_keys;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/transfer/backup_flags.h"
+#include "coterie/operate/backup/standby_moment.h"
 
 namespace coterie::cli {
 
@@ -12,7 +13,12 @@ namespace coterie::cli {
 std::vector<std::string> losses_of_newer_chains(const StoredBackup& stored,
                                                 const backup::Chain& chosen);
 
-// `end_ms`: of the chain. `now`: by this machine's clock.
+// `until_ms`: as in backup::Replayed.
+std::vector<std::string> losses_of_moment(const backup::PartHeader& snapshot,
+                                          const backup::Moment& moment, int64_t until_ms,
+                                          const std::optional<backup::StandbyMoment>& standby);
+
+// Those and more. `end_ms`: of the chain. `now`: by this machine's clock.
 std::vector<std::string> losses_of_replay(const backup::Replayed& replayed,
                                           const backup::Moment& moment, int64_t end_ms,
                                           WallTime now);

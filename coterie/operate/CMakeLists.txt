@@ -7,5 +7,6 @@ coterie_module(backup DIR operate/backup UNITY HEADERS node USES coterie_os cote
 pkg_check_modules(UNPACKERS REQUIRED IMPORTED_TARGET GLOBAL liblz4 libzstd)
 coterie_module(import DIR operate/import UNITY HEADERS state USES coterie_os coterie_client coterie_failover coterie_resp coterie_state PkgConfig::UNPACKERS)
 coterie_module(standby DIR operate/standby UNITY HEADERS node USES coterie_backup coterie_import TEST_USES node_cluster)
+coterie_module(undo DIR operate/undo UNITY HEADERS node USES coterie_backup coterie_import)
 coterie_module(certs DIR operate/certs UNITY NO_CATCH USES coterie_os coterie_tls)
 coterie_module(export DIR operate/export UNITY USES coterie_os coterie_client coterie_failover coterie_import coterie_state)

@@ -168,6 +168,9 @@ Section transfers() {
         "a further backup gets `TRYAGAIN`, and a silent one loses its snapshot, which keeps "
         "old values in memory",
         "BackupReaders.AreBoundedAndLoseTheirPlaceWhenIdle"},
+       {"a Bloom filter that is [restored into a running cluster](../operate/undo.md)", "32 MiB",
+        "it is named and left out. Its bits can be set only with one `RESTORE`",
+        "Restore.test_a_huge_filter_is_named"},
        {"[importing](../operate/migration.md) databases above 15, or types that Coterie lacks",
         "not possible", "`--accept-loss` leaves them out",
         "Files.test_what_does_not_fit_is_named_first_and_a_full_target_is_resumed "

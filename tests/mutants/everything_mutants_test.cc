@@ -11,6 +11,7 @@
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/plan/plan_features.h"
+#include "coterie/tools/trial/side/incidents.h"
 #include "coterie/tools/trial/side/scenes/scenes.h"
 #include "tests/mutants/hunt.h"
 
@@ -145,6 +146,22 @@ TEST(EverythingMutants, OfAStandInThatSentinelHasReplaced) {
   for (uint64_t seed = 0; seed < 200 && !wrong; ++seed) wrong = play_scene(seed, {});
   choose_mutant("");
   EXPECT_THAT(wrong.value_or(""), HasSubstr("a stand-in that Sentinel has replaced"));
+}
+
+TEST(EverythingMutants, OfARestoreIntoARunningCluster) {
+  for (const auto& [mutant, reason] : {std::pair("undo-does-not-watch", "overwrites a later write"),
+                                       {"undo-trusts-the-backup", "overwrites a later write"},
+                                       {"undo-renames-half-a-value", "is not as it was"}}) {
+    ASSERT_TRUE(choose_mutant(mutant));
+    std::optional<std::string> wrong;
+    for (uint64_t seed = 1; seed <= 30 && !wrong; ++seed) {
+      Stage stage(seed);
+      undo_incident(stage);
+      wrong = stage.broken();
+    }
+    choose_mutant("");
+    EXPECT_THAT(wrong.value_or(""), HasSubstr(reason)) << mutant;
+  }
 }
 
 TEST(EverythingMutants, OfAWaiterWhoseOfferIsGone) {

@@ -13,6 +13,8 @@
 #include "coterie/operate/backup/points.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
+#include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/execution/imported_commands.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/text/keywords.h"
 
@@ -41,6 +43,11 @@ void as_arguments_of_acl(std::vector<std::string_view>& args) {
   } else {
     args = {args[0] == state::user_change::reset ? "--reset-default-user" : "LOAD"};
   }
+}
+
+// A standby gets every deletion as UNLINK.
+bool deletes(std::string_view name) {
+  return state::same_word(name, "del") || state::same_word(name, "unlink");
 }
 
 // Retention removes the manifest first, and only if a whole chain follows.
@@ -79,6 +86,26 @@ class CommandSearch {
     const state::CommandDefinition* command = state::command_by_number(request.command());
     if (command == nullptr || found_) return;
     request.args(args_);
+    if (command->number == state::import_number) return look_into_import();
+    look_at(command);
+  }
+
+  void look_into_import() {
+    constexpr size_t commands_at = 4;  // after STEP, the owner, its number and the position
+    if (args_.size() < commands_at || !state::same_word(args_[0], "step")) return;
+    const std::vector<std::string_view> step = std::move(args_);
+    const auto commands = state::imported_commands(
+        state::command_table(), std::span(step).subspan(commands_at), feature_level_known, false);
+    for (size_t i = 0; commands && i < commands->size() && !found_; ++i) {
+      const state::ImportedCommand& one = (*commands)[i];
+      if (one.command == nullptr) continue;
+      args_.assign(one.args().begin(), one.args().end());
+      look_at(one.command);
+    }
+  }
+
+  // Its arguments are in `args_`.
+  void look_at(const state::CommandDefinition* command) {
     std::string_view name = command->name;
     if (command->number == state::number::change_users) {
       as_arguments_of_acl(args_);
@@ -101,8 +128,9 @@ class CommandSearch {
       return std::ranges::find(args, word) != args.end() ||
              (has_subcommand && in_lower_case(word) == in_lower_case(args[0]));
     };
-    if (!state::same_word(name, name_) || !std::ranges::all_of(wanted_, is_there)) return;
-    found_ = std::string(name_);
+    const bool is_named = state::same_word(name, name_) || (deletes(name) && deletes(name_));
+    if (!is_named || !std::ranges::all_of(wanted_, is_there)) return;
+    found_ = std::string(name);
     for (char& c : *found_) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
     for (const std::string_view arg : args.first(std::min(args.size(), shown_words_max)))
       *found_ += " " + readable(arg, shown_word_bytes_max);

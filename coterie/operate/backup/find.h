@@ -24,9 +24,9 @@ struct Findings {
 };
 
 // `words`: a command's name, and arguments that it must have, in any place. It is found in
-// transactions, ONCE, FENCE and EVENTUAL too, but not where a script calls it. Changes of users and of
-// settings are found as ACL and CONFIG. Fault::invalid: the log never holds
-// a command of that name. Other errors as those of walk_log().
+// transactions, ONCE, FENCE, EVENTUAL and the steps of an import too, but not where a script calls it. DEL and
+// UNLINK find each other. Changes of users and of settings are found as ACL and CONFIG. Fault::invalid: the log
+// never holds a command of that name. Other errors as those of walk_log().
 Result<Findings> find_command(object_store::ObjectStore& store, const std::vector<Chain>& chains,
                               const std::vector<std::string>& words, const Reading& reading);
 

@@ -84,19 +84,35 @@ bool has_lost_keys(const state::State& state) {
 
 Result<AppliedLog> apply_log(object_store::ObjectStore& store, const Chain& chain,
                              const Moment& moment, bool until_sharded, const Reading& reading,
-                             state::State& state) {
+                             state::State& state, const FollowedPart& followed) {
   AppliedLog log;
   LogPosition agreed = chain.manifest->position;
   state::ApplyEffects effects;
   uint64_t digests = 0;
   TimeLimit limit(store, chain, reading, moment.time_ms);
+  const Moment from = followed.from.value_or(Moment());
+  TimeLimit from_limit(store, chain, reading, from.time_ms);
+  bool awaits_from = reading.follower != nullptr && followed.from;
+  const auto reach_from = [&] {
+    awaits_from = false;
+    log.followed_from_ms = state.now_ms();
+    reading.follower->reach(state);
+  };
   const auto apply = [&](const Entry& entry, const node::StateDigest* digest) {
     if (until_sharded && state.data().shard != nullptr) return false;
     const bool late = limit.excludes(entry, state);
     if (late || (moment.index && entry.index > *moment.index)) return false;
     const int64_t before_ms = state.now_ms();
+    if (awaits_from &&
+        (from_limit.excludes(entry, state) || (from.index && entry.index > *from.index) ||
+         (followed.or_when_sharded && state.data().shard != nullptr)))
+      reach_from();
     effects.clear();
-    state.apply(entry, effects);
+    if (reading.follower != nullptr && !awaits_from) {
+      reading.follower->apply(followed.group, entry, state, effects);
+    } else {
+      state.apply(entry, effects);
+    }
     if (digest == nullptr || (entry.stamp_ms < chain.end_ms() - all_digests_within_ms &&
                               ++digests % earlier_digests_one_in != 0))
       return true;
@@ -106,6 +122,8 @@ Result<AppliedLog> apply_log(object_store::ObjectStore& store, const Chain& chai
   };
   COTERIE_TRY(walk, walk_log(store, chain, reading, apply));
   COTERIE_CHECK(limit.outcome());
+  COTERIE_CHECK(from_limit.outcome());
+  if (awaits_from) reach_from();
   if (has_lost_keys(state)) {
     return fail(Fault::refused,
                 "at that moment a transaction had lost keys to a damaged value. Restore an earlier "

@@ -11,7 +11,8 @@
 
 namespace coterie::backup {
 
-class GroupTaker;  // snapshot_reader.h
+class GroupTaker;      // snapshot_reader.h
+class ReplayFollower;  // log_replay.h
 
 // What all readers of a backup are given.
 struct Reading {
@@ -22,6 +23,7 @@ struct Reading {
   bool needs_keys = true;
   // Gets each group as it is at the moment that is restored, and chooses which are loaded at all.
   GroupTaker* each_group = nullptr;
+  ReplayFollower* follower = nullptr;
 };
 
 struct LogWalk {

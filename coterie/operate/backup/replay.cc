@@ -45,7 +45,9 @@ class ChainReplay final : private GroupTaker {
   Result<void> take(GroupId group, state::State state) override;
   Result<void> take_without_point(state::State state);
   Result<void> load_groups();
+  FollowedPart followed_part(GroupId group) const;
   void finish();
+  int64_t time_of(const Moment& moment, const StoredPoint* point, int64_t control_ms) const;
   void note(const AppliedLog& log);
   void note(const std::string& problem);
   bool can_restore(const StoredPoint& point) const;
@@ -56,7 +58,9 @@ class ChainReplay final : private GroupTaker {
   const Reading& reading_;
   MergedGroups merged_;
   StoredPoints points_;
-  const StoredPoint* point_ = nullptr;  // null: the chain's own log is all there is
+  const StoredPoint* point_ = nullptr;           // null: the chain's own log is all there is
+  const StoredPoint* followed_point_ = nullptr;  // the same for ReplayFollower::from()
+  int64_t followed_from_ms_ = 0;                 // in the control group
   std::map<GroupId, LogPosition> goals_;
   std::map<GroupId, Index> reached_;
   bool falls_short_ = false;  // some group has not got to `point_`
@@ -73,7 +77,10 @@ Result<ReplayedChain> ChainReplay::run(bool verifies) {
   for (const StoredPoint& point : points_.all) {
     if (!point.is_within(moment_)) continue;
     point_ = &point;
-    if (!verifies) goals_.clear();
+    const bool is_followed =
+        reading_.follower != nullptr && !point.is_within(reading_.follower->from());
+    if (!is_followed) followed_point_ = &point;
+    if (!verifies && !is_followed) goals_.clear();
     for (const node::GroupPosition& place : point.groups) goals_[place.group] = place.position;
   }
   if (const Result<void> loaded = load_groups(); loaded) {
@@ -121,7 +128,8 @@ Result<void> ChainReplay::take(GroupId group, state::State state) {
   const LogPosition& goal = goals_.at(group);
   Moment end;
   end.index = goal.index;
-  COTERIE_TRY(log, apply_log(store_, own, end, false, reading_, state));
+  COTERIE_TRY(log, apply_log(store_, own, end, false, reading_, state, followed_part(group)));
+  if (group == state::control_group) followed_from_ms_ = log.followed_from_ms;
   note(log);
   reached_[group] = log.restorable.index;
   const bool is_there = !log.differs && log.restorable.is_same_entry(goal);
@@ -134,7 +142,9 @@ Result<void> ChainReplay::take(GroupId group, state::State state) {
 }
 
 Result<void> ChainReplay::take_without_point(state::State state) {
-  COTERIE_TRY(log, apply_log(store_, chain_, moment_, true, reading_, state));
+  COTERIE_TRY(log, apply_log(store_, chain_, moment_, true, reading_, state,
+                             followed_part(state::control_group)));
+  followed_from_ms_ = log.followed_from_ms;
   note(log);
   const Index last = log.walk.last.index;
   const bool may_miss_a_point = state.data().shard != nullptr && points_.all.empty() &&
@@ -146,6 +156,17 @@ Result<void> ChainReplay::take_without_point(state::State state) {
                        (!moment_.index && chain_.has_head &&
                         last >= std::max(chain_.head.position.index, chain_.reaches)));
   return merged_.take(state::control_group, std::move(state));
+}
+
+// Before the first point, the control group has all keys.
+FollowedPart ChainReplay::followed_part(GroupId group) const {
+  if (reading_.follower == nullptr) return {};
+  if (followed_point_ == nullptr && group == state::control_group)
+    return {group, reading_.follower->from(), true};
+  const node::GroupPosition* place =
+      followed_point_ != nullptr ? place_of(followed_point_->groups, group) : nullptr;
+  if (place == nullptr) return {group};
+  return {group, Moment{.index = place->position.index}};
 }
 
 void ChainReplay::finish() {
@@ -160,14 +181,21 @@ void ChainReplay::finish() {
   if (!result_.replayed) return;
   Replayed& replayed = *result_.replayed;
   replayed.digests_compared += digests_compared_;
-  const int64_t state_ms = point_ != nullptr ? point_->position.stamp_ms : replayed.state.now_ms();
-  replayed.until_ms =
-      moment_.index ? state_ms : moment_.time_ms.value_or(std::max(chain_.end_ms(), state_ms));
+  replayed.until_ms = time_of(moment_, point_, replayed.state.now_ms());
+  if (reading_.follower != nullptr)
+    replayed.followed_from_ms =
+        time_of(reading_.follower->from(), followed_point_, followed_from_ms_);
+}
+
+int64_t ChainReplay::time_of(const Moment& moment, const StoredPoint* point,
+                             int64_t control_ms) const {
+  const int64_t state_ms = point != nullptr ? point->position.stamp_ms : control_ms;
+  if (moment.index) return state_ms;
+  if (!moment.time_ms) return std::max(chain_.end_ms(), state_ms);
+  if (result_.replayed->shards == nullptr || points_.all.empty() || point == &points_.all.back())
+    return *moment.time_ms;
   // The writes between the point and the time that was asked for are left out.
-  if (moment_.time_ms && replayed.shards != nullptr && !points_.all.empty() &&
-      point_ != &points_.all.back())
-    replayed.until_ms =
-        std::min(replayed.until_ms, point_ != nullptr ? point_->until_ms : state_ms);
+  return std::min(*moment.time_ms, point != nullptr ? point->until_ms : state_ms);
 }
 
 bool ChainReplay::can_restore(const StoredPoint& point) const {
@@ -207,7 +235,8 @@ Result<Replayed> replay(object_store::ObjectStore& store, const std::vector<cons
     if (!failure.empty()) continue;
     failure = fmt::format("{}; {}", fmt::join(attempt.problems, "; "),
                           restorable_text(*chain, attempt.restorable));
-    if (reading.each_group != nullptr) break;  // it may have got some groups of this chain
+    // They may have got some groups of this chain.
+    if (reading.each_group != nullptr || reading.follower != nullptr) break;
   }
   return fail(Fault::corrupt, failure);
 }

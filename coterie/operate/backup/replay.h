@@ -22,6 +22,7 @@ struct Replayed {
   // Of a cluster that was sharded: its map, and the keys of all groups. `state` is one group.
   std::shared_ptr<const state::ShardMap> shards = {};
   uint64_t keys_of_shards = 0;
+  int64_t followed_from_ms = 0;  // as `until_ms`, for the moment of Reading::follower
 
   uint64_t keys() const { return shards != nullptr ? keys_of_shards : state.keys(); }
 };
