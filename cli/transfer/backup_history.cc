@@ -62,8 +62,10 @@ std::vector<std::string> undo_flags_of(const undo::ChangeRun& run, bool names_ch
 
 void print_run(const undo::ChangeRun& run, bool names_chain) {
   std::string flags;
-  for (const std::string& word : undo_flags_of(run, names_chain))
-    flags += (flags.empty() ? "    to undo: " : " ") + os::shell_word(word);
+  for (const std::string& word : undo_flags_of(run, names_chain)) {
+    const bool is_moment = flags.ends_with("--at") || flags.ends_with("--until");
+    flags += (flags.empty() ? "    to undo: " : " ") + (is_moment ? word : os::shell_word(word));
+  }
   const int64_t span_ms = run.last_ms - run.first_ms;
   fmt::print("{}  {} {}{}\n{}", backup::time_text(run.first_ms), cause_text(run.cause),
              effects_text(run), span_ms < 1'000 ? "" : ", until " + backup::time_text(run.last_ms),

@@ -11,6 +11,7 @@
 #include "cli/transfer/undo_flags.h"
 #include "coterie/operate/backup/stream.h"
 #include "coterie/operate/undo/past_keys.h"
+#include "coterie/server/resp/reply_conversion.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::cli {
@@ -54,9 +55,9 @@ Result<resp::Value> reply_about(const state::Record& record, const undo::PastKey
   const auto words = command_to_show(record.value.type(), record.key());
   const state::CommandDefinition& command = *state::command_table().find(words);
   resp::ReplyParser parser({.reply_bytes_max = SIZE_MAX, .elements_max = SIZE_MAX});
-  parser.feed(state::State(std::move(data))
-                  .read(command, 0, std::span(words).subspan(command.name_words))
-                  .view());
+  const Reply canonical =
+      state::State(std::move(data)).read(command, 0, std::span(words).subspan(command.name_words));
+  parser.feed(resp::convert(canonical, resp::Protocol::resp3).view());
   COTERIE_TRY(reply, parser.next());
   if (reply && !reply->is_error()) return *std::move(reply);
   return fail(Fault::refused, "the value is too large to be shown: restore it with --as");

@@ -82,7 +82,10 @@ void ChangeTracker::look_ahead(const state::Step& step) {
   const auto request = state::CommandView::check(own->command.view());
   const auto* command = request ? state::command_by_number(request->command()) : nullptr;
   if (command == nullptr || !command->has(state::flag_write)) return;
-  const SharedCause cause = cause_of(command->name, Within::several_groups, request->caller().user);
+  const bool names_user = data_->users == nullptr || request->caller() != state::Caller{};
+  const SharedCause cause =
+      cause_of(command->name, Within::several_groups,
+               names_user ? std::optional(request->caller().user) : std::nullopt);
   std::vector<std::string_view> args;
   request->args(args);
   const bool may_be_selected = request->db() == selection_.db ||
@@ -141,8 +144,8 @@ ChangeTracker::SharedCause ChangeTracker::unobserved_cause(std::string_view key,
     if (const auto* command = state::command_by_number(request.command()))
       waiter_ = cause_of(command->name, Within::nothing, request.caller().user);
   }
-  if (waiter_ != nullptr) return waiter_;  // BLMOVE also changes a key for which it does not wait
-  return unobserved_.without_keys != nullptr ? unobserved_.without_keys : own_cause("unknown");
+  if (waiter_ != nullptr) return waiter_;
+  return unobserved_.without_keys != nullptr ? unobserved_.without_keys : unknown_;
 }
 
 void ChangeTracker::begin(state::ObservedCall& call) {
@@ -196,7 +199,7 @@ void ChangeTracker::flushing(uint8_t db) {
   if (db != selection_.db) return;
   touch_all(!calls_.empty()                       ? observed_cause()
             : unobserved_.without_keys != nullptr ? unobserved_.without_keys
-                                                  : own_cause("unknown"));
+                                                  : unknown_);
 }
 
 void ChangeTracker::touch_all(const SharedCause& cause) {
@@ -225,7 +228,11 @@ void ChangeTracker::settle() {
       touched_.try_emplace(std::string(record.key()), Touch{.cause = swap_});
     });
   }
-  for (const auto& [key, own] : touched_) report(key, own);
+  for (auto& [key, own] : touched_) {
+    // BLMOVE first changes the key for which it does not wait.
+    if (own.cause == unknown_ && waiter_ != nullptr) own.cause = waiter_;
+    report(key, own);
+  }
   touched_.clear();
   swap_ = waiter_ = nullptr;
 }

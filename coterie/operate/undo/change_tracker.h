@@ -104,6 +104,7 @@ class ChangeTracker final : private state::Observer, private state::KeyspaceWatc
   const Selection selection_;
   const bool keeps_records_;
   const Sink sink_;
+  const SharedCause unknown_ = std::make_shared<const Cause>(Cause{"unknown"});
   state::StateData* data_ = nullptr;  // during apply()
   std::vector<const state::ObservedCall*> calls_;
   bool is_speculating_ = false;

@@ -182,22 +182,33 @@ Result<LiveCluster::Seen> LiveCluster::read(std::span<const std::string_view> ke
     COTERIE_CHECK(send({"PEXPIRETIME", key}));
     COTERIE_CHECK(send({"DUMP", key}));
   }
-  COTERIE_CHECK(send({"TIME"}));
-  for (Fingerprint& key : seen.keys) {
+  std::vector<std::pair<size_t, int64_t>> refused;  // with their deadlines
+  for (size_t i = 0; i < keys.size(); ++i) {
     COTERIE_TRY(deadline, receive());
-    COTERIE_TRY(dump, receive_any());
-    // The plain error is that of a reply which is too large, or of a damaged value.
-    if (dump.is_error() && !dump.text.starts_with("ERR")) return std::unexpected(error_in(dump));
-    if (dump.is_null()) continue;
-    key = dump.is_error()
-              ? Fingerprint::unknown()
-              : Fingerprint::of_dump(dump.text,
-                                     deadline.integer < 0 ? state::no_deadline : deadline.integer);
-    state::reclaim_all();  // there is no event loop that would free a large value
+    const int64_t deadline_ms = deadline.integer < 0 ? state::no_deadline : deadline.integer;
+    COTERIE_TRY(is_read, receive_dump(deadline_ms, seen.keys[i]));
+    if (!is_read) refused.emplace_back(i, deadline_ms);
   }
+  // In a sharded cluster, the replies of a pipeline share the room that one would have.
+  for (const auto& [i, deadline_ms] : refused) {
+    COTERIE_CHECK(send({"DUMP", keys[i]}));
+    COTERIE_CHECK(receive_dump(deadline_ms, seen.keys[i]));
+  }
+  COTERIE_CHECK(send({"TIME"}));
   COTERIE_TRY(now_ms, receive_time());
   seen.now_ms = now_ms;
   return seen;
+}
+
+// False: the value is too large for a reply, or is damaged.
+Result<bool> LiveCluster::receive_dump(int64_t deadline_ms, Fingerprint& key) {
+  COTERIE_TRY(dump, receive_any());
+  if (dump.is_error() && !dump.text.starts_with("ERR")) return std::unexpected(error_in(dump));
+  key = dump.is_error()  ? Fingerprint::unknown()
+        : dump.is_null() ? Fingerprint()
+                         : Fingerprint::of_dump(dump.text, deadline_ms);
+  state::reclaim_all();  // there is no event loop that would free a large value
+  return !dump.is_error();
 }
 
 Result<void> Transaction::add(std::span<const std::string_view> words) {

@@ -16,10 +16,19 @@ namespace coterie::shard::speculation {
 
 namespace {
 
-Payload encoding_of(const state::CommandDefinition& command, uint8_t db, Args args) {
+Payload encoding_of(const state::CommandDefinition& command, uint8_t db, Args args,
+                    state::Caller caller = {}) {
   PayloadBuilder out;
-  state::encode_command(out, command.number, db, args);
+  state::encode_command(out, command.number, db, args, caller);
   return out.take();
+}
+
+// It only tells `coterie backup history` who has written: the speculation has checked the permissions. So it is left
+// out wherever a step would act for its user.
+state::Caller author_of_step(const state::CommandDefinition& command, state::Execution& outer) {
+  const bool is_named = outer.state().users != nullptr && command.has(state::flag_write) &&
+                        !command.has(state::trait_of_feeds);
+  return is_named ? state::Caller{outer.context().user, state::Caller::confirmed} : state::Caller{};
 }
 
 }  // namespace
@@ -204,7 +213,8 @@ Reply Pass::read_at_owner(const Call& call, GroupId group) {
 }
 
 state::CommandStep Pass::step_of(const Call& call, Revision before) const {
-  return {.command = encoding_of(call.command, call.db, call.args),
+  return {.command = encoding_of(call.command, call.db, call.args,
+                                 author_of_step(call.command, call.outer)),
           .time_ms = scratch_.now_ms,
           .revision = before,
           .chance = call.chance,

@@ -120,7 +120,7 @@ class UndoneMistake {
   // True: the connection breaks.
   bool disturb(std::span<const std::string_view> words) {
     Random& random = stage_.random();
-    if (words[0] == "WATCH" && words.size() > 2)
+    if (words[0] == "EXISTS" && words.size() > 2)
       watched_ = words[1 + random.below(words.size() - 1)];
     if (words[0] == "MULTI" && !watched_.empty() && later_.size() < 12 && random.chance(0.5))
       write_later(std::exchange(watched_, ""));
