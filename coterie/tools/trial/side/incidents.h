@@ -51,6 +51,11 @@ void old_copies_incident(Stage& stage);
 // A group is lost in the middle of a transaction. Only the locked keys wait, until it is given up.
 void lost_group_incident(Stage& stage);
 
+// standby_incident.cc
+// A standby that calls itself consistent holds one moment of its primary, while replies are lost, nodes crash, slots
+// move and its program starts anew.
+void standby_incident(Stage& stage);
+
 // twin_incident.cc
 // A cluster that is sharded and rearranged answers as one server does: searches, quotas, users and names.
 void unsharded_twin_incident(Stage& stage);

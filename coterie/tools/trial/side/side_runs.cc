@@ -67,7 +67,8 @@ std::optional<std::string> run_incident(uint64_t turn, uint64_t seed) {
       {"a lost value", lost_value_incident},
       {"little room for values", scarce_room_incident},
       {"a large state", large_state_incident},
-      {"a mistake that is undone", undo_incident}};
+      {"a mistake that is undone", undo_incident},
+      {"a standby", standby_incident}};
   const auto& [name, play] = incidents[turn % std::size(incidents)];
   Stage stage(seed);
   play(stage);
