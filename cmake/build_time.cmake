@@ -17,6 +17,7 @@ set(COTERIE_UNHURRIED_SOURCES "^coterie/client/(address_race|call_plan|client|di
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/operate/backup/(chains|find|key_change|later_users|moment|node_finder|points|retention)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/operate/import/(aof_manifest|lineage|settings|source_files|users)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/operate/standby/(cluster_link|roles)\\.cc$")
+list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/operate/undo/(change_tracker|fingerprint|history|live_cluster|past_keys|plan.*|staged_value)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/data/pipe/(.*/)?(checkpoint|csv_header|earlier_rules|folder_files|input_file|restart|statements|table)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/data/mapreduce/(child|driver|environment|fingerprint|job.*|journal|.*_engine|scheduler|task_loop)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/tools/checker/(.*/)?(consistency|explain|notation|serialization|timeline)\\.cc$")

@@ -148,15 +148,18 @@ TEST(EverythingMutants, OfAStandInThatSentinelHasReplaced) {
   EXPECT_THAT(wrong.value_or(""), HasSubstr("a stand-in that Sentinel has replaced"));
 }
 
-TEST(EverythingMutants, OfARestoreIntoARunningCluster) {
-  for (const auto& [mutant, reason] : {std::pair("undo-does-not-watch", "overwrites a later write"),
-                                       {"undo-trusts-the-backup", "overwrites a later write"},
-                                       {"undo-renames-half-a-value", "is not as it was"}}) {
+TEST(EverythingMutants, OfAStandbyAndOfARestoreIntoARunningCluster) {
+  for (const auto& [play, mutant, reason] :
+       {std::tuple(&undo_incident, "key-restore-does-not-watch", "overwrites a later write"),
+        {&undo_incident, "key-restore-trusts-the-backup", "overwrites a later write"},
+        {&undo_incident, "key-restore-renames-half-a-value", "is not as it was"},
+        {&standby_incident, "standby-half-round-looks-whole", "has half of a write"},
+        {&standby_incident, "standby-misses-a-group", "a standby "}}) {
     ASSERT_TRUE(choose_mutant(mutant));
     std::optional<std::string> wrong;
     for (uint64_t seed = 1; seed <= 30 && !wrong; ++seed) {
       Stage stage(seed);
-      undo_incident(stage);
+      play(stage);
       wrong = stage.broken();
     }
     choose_mutant("");

@@ -89,7 +89,7 @@ class FollowedPrimary {
   std::optional<int64_t> held_number() {
     const auto position = [this] {
       const std::string status = answer_of(west_, "COTERIE IMPORT STATUS"),
-                        name = "\"position\": \"";
+                        name = "\"position\", \"";
       const size_t first = std::min(status.find(name), status.size() - name.size()) + name.size();
       return state::StandbyPosition::parse(status.substr(first, status.find('"', first) - first));
     };
