@@ -60,6 +60,14 @@ class S3(ClusterTest):
         self.assertEqual(backup.wait(PATIENCE_S), 0)
         self.coterie("backup", "verify", "--from", PLACE)
 
+    def test_a_key_comes_back_into_the_running_cluster(self):
+        self.use_keys_in_environment()
+        self.node.client().set("order", "paid")
+        self.back_up()
+        self.node.client().delete("order")
+        self.coterie("restore", "--from", PLACE, "--url", self.node.url(), "--name", "order")
+        self.assertEqual(self.node.client().get("order"), "paid")
+
     def test_keys_in_a_profile_are_read_again(self):
         text = "[backup]\naws_access_key_id = {AccessKeyId}\naws_secret_access_key = {SecretAccessKey}\naws_session_token = {SessionToken}\n"
         self.environment["AWS_PROFILE"] = "backup"

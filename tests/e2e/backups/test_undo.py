@@ -43,6 +43,9 @@ class UndoTest(ClusterTest):
     def fates(self, *flags, code=0):
         return {fate: keys for fate, keys in self.restore(*flags, "--json", code=code).items() if keys and fate not in ("as_of", "dry_run")}
 
+    def url_of(self, user):
+        return self.node.url().replace("//", f"//{user}:secret@")
+
     def as_user(self, name, *rules):
         self.ask(("ACL", "SETUSER", name, "on", ">secret", *(rules or ("~*", "+@all"))))
         return raw(self.node.client(username=name, password="secret"))
@@ -59,7 +62,7 @@ class Guide(UndoTest):
         self.back_up()
         [mistake] = self.history("--prefix", "t1:")
         text = GUIDE.replace("index:8 --until index:9", "index:8 --until " + mistake["until"]).replace("--at index:8", "--at " + mistake["at"])
-        steps = re.findall(r"^\$ coterie (.*)\n((?:[^$`].*\n)*)", text.replace("127.0.0.1:7379", f"undo:secret@127.0.0.1:{self.node.resp_port}"), re.M)
+        steps = re.findall(r"^\$ coterie (.*)\n((?:[^$`].*\n)*)", re.sub(r"redis://\S+", self.url_of("undo"), text), re.M)
         self.assertEqual(len(steps), 4)
         for command, shown in steps:
             printed = self.coterie(*shlex.split(command), cwd=self.folder)
@@ -93,6 +96,16 @@ class History(UndoTest):
     def test_every_cause_in_a_sharded_cluster(self):
         self.check_every_cause(2)
 
+    def test_keys_in_several_groups(self):
+        self.begin(shards=2)
+        self.ask("MSET a 1 c 3 d 4")  # a and d are in one group, b and c in the other
+        self.back_up()
+        run(self.as_user("ann"), "RENAME a b", ("EVAL", DELETE_ALL, 2, "c", "d"))
+        self.back_up()
+        self.assertCountEqual(self.causes("--db", 0), [("RENAME", "", 1, 0, 1), ("UNLINK", "ann", 0, 0, 2)])
+        self.restore("--db", 0, *self.history("--db", 0, "--command", "rename")[0]["undo_with"])
+        self.assertEqual(self.ask("MGET a b c"), [[b"1", None, None]])
+
     def test_waiting_clients_and_eviction(self):
         self.begin()
         self.back_up()
@@ -114,7 +127,8 @@ class Restore(UndoTest):
         large = [bytes([i]) * 100_000 for i in range(15)]
         self.ask(f"HPEXPIREAT small {FAR_MS} FIELDS 1 f", ("RPUSH", "large", *large), f"PEXPIREAT large {FAR_MS}", "SETBIT bits 20000000 1",
                  *(("XADD", "log", f"{i}-1", "n", one) for i, one in enumerate(large)), "XGROUP CREATE log g 0", "XREADGROUP GROUP g c COUNT 1 STREAMS log >",
-                 "SELECT 1", "BF.RESERVE filter 0.001 1000000", "BF.ADD filter x", "VADD vectors VALUES 2 0.3 1 v", ("JSON.SET", "document", "$", '{"a":[1.5]}'))
+                 "SELECT 1", "BF.RESERVE filter 0.001 1000000", "BF.ADD filter x", "VADD vectors VALUES 2 0.3 1 v",
+                 ("JSON.SET", "document", "$", '{"a":[1.5]}'))
         questions = "SELECT 1", "DUMP filter", "DUMP vectors", "JSON.GET document", "SELECT 0", "HPEXPIRETIME small FIELDS 1 f", "PEXPIRETIME large"
         before = self.ask(*questions), contents(self.client)
         at = self.back_up()
@@ -174,6 +188,16 @@ class Restore(UndoTest):
                          {"create": ["t:a"], "kept": ["t:mixed"], "newer": ["t:b"]})
         self.assertEqual(self.ask("MGET t:a t:b"), [[b"2", b"2"]])
 
+    def test_a_quota_stops_it_until_there_is_room(self):
+        self.begin()
+        self.ask(("MSET", *(word for i in range(600) for word in (f"t:{i}", i))), ("RPUSH", "t:large", *[bytes(100_000)] * 12))
+        before, at = contents(self.client), self.back_up()
+        self.ask("FLUSHALL", "COTERIE SETQUOTA tenant 300000 PREFIX t:")
+        self.assertIn("At least 600 of 601 keys are restored", self.restore("--prefix", "t:", "--at", at, code=1))
+        self.assertEqual(self.ask("DBSIZE", "COTERIE SETQUOTA tenant 9000000 PREFIX t:")[0], 600)
+        self.assertEqual(self.fates("--prefix", "t:", "--at", at), {"create": ["t:large"], "unchanged": 600})
+        self.assertTrue(contents(self.client) == before)
+
     @long_test
     def test_a_huge_filter_is_named(self):
         self.begin()
@@ -194,8 +218,7 @@ class Restore(UndoTest):
                                    (("--db", 0, "--by", "ann"), 64, "need --until"), (("--prefix", "t:*", "--at", at, "--overwrite"), 66, "leave out the *"),
                                    (("--db", 0, "--at", until, "--until", at), 65, "is before --at")]:
             self.assertIn(words, self.restore(*flags, code=code))
-        reader = self.node.url().replace("//", "//reader:secret@")
-        self.assertIn("NOPERM", self.read("restore", "--url", reader, "--db", 0, "--at", at, code=1))
+        self.assertIn("NOPERM", self.read("restore", "--url", self.url_of("reader"), "--db", 0, "--at", at, code=1))
         other = self.cluster(1)[1]
         self.assertIn("--other-cluster", self.restore("--db", 0, "--at", at, node=other, code=1))
         self.assertEqual((self.ask("DBSIZE"), other.client().dbsize()), ([0], 0))
