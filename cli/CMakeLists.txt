@@ -35,7 +35,7 @@ coterie_unite(coterie_cli)
 set_property(SOURCE version.cc PROPERTY COMPILE_DEFINITIONS COTERIE_VERSION="${PROJECT_VERSION}" COTERIE_BUILD="${COTERIE_BUILD_KIND}")
 
 add_library(coterie_cli_tools STATIC ${tools_sources})
-target_link_libraries(coterie_cli_tools PUBLIC coterie_cli coterie_torture coterie_trial)
+target_link_libraries(coterie_cli_tools PUBLIC coterie_cli coterie_torture coterie_trial coterie_transfer_trial)
 coterie_precompile(coterie_cli_tools)
 # Each of these three would spend most of its time on the simulator's headers.
 set_target_properties(coterie_cli_tools PROPERTIES UNITY_BUILD ${COTERIE_UNITY} UNITY_BUILD_MODE GROUP)

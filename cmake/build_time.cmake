@@ -11,7 +11,7 @@ set(COTERIE_HOT_LIST ${CMAKE_CURRENT_LIST_DIR}/hot_sources.txt CACHE FILEPATH "t
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${COTERIE_HOT_LIST})
 file(STRINGS ${COTERIE_HOT_LIST} COTERIE_HOT_SOURCES REGEX "^[^#]")
 # The profile covers only these folders. The others move bulk data, generate load or run experiments, and are always optimized.
-set(COTERIE_PROFILED_FOLDERS "^(cli|coterie/(os|server|client/(balance|functions|http|recipes)|operate/(certs|object_store)|tools/(picture|torture|trial|workload)))/")
+set(COTERIE_PROFILED_FOLDERS "^(cli|coterie/(os|server|client/(balance|functions|http|recipes)|operate/(certs|object_store)|tools/(picture|torture|transfer_trial|trial|workload)))/")
 # Outside those folders, these are not on the path of bulk data. It is a list, because CMake allows only nine groups in one expression.
 set(COTERIE_UNHURRIED_SOURCES "^coterie/client/(address_race|call_plan|client|dialer|dispatcher.*|login|node_view|once_writer|redis_url.*|router|warning)\\.cc$")
 list(APPEND COTERIE_UNHURRIED_SOURCES "^coterie/operate/backup/(chains|find|key_change|later_users|moment|node_finder|points|retention)\\.cc$")

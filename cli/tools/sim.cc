@@ -18,10 +18,12 @@
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/encryption/cryptography.h"
 #include "coterie/tools/checker/timeline.h"
+#include "coterie/tools/transfer_trial/transfer_incidents.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/mutants.h"
 #include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/plan/plan_focus.h"
+#include "coterie/tools/trial/side/side_runs.h"
 #include "coterie/tools/trial/trial.h"
 
 namespace coterie::cli {
@@ -92,7 +94,7 @@ struct SimFlags {
   OneRun one;
   ManyRuns many;
 
-  void feature(Flags& flags, const char* name, bool Options::*member, std::string help) {
+  void feature(Flags& flags, const char* name, bool Options::* member, std::string help) {
     switches.emplace_back(name, member);
     flags.on(name, features.*member, std::move(help));
   }
@@ -379,6 +381,7 @@ int sim(Arguments arguments) {
     return refuse("the time of --to must be later than that of --from");
   if (given.one.to_ms > 10'000'000) return refuse("--to takes 10000000 at most");
   trial::use_cryptography(encryption::openssl_cryptography());
+  trial::use_transfer_incidents({trial::undo_incident, trial::standby_incident});
   if (!given.scenario.empty()) return sim_scenario(given);
 
   trial::CampaignOptions campaign;

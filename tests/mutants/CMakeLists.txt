@@ -27,7 +27,7 @@ cluster_bugs_test(schedule_mutants_test USES coterie_backup
                   SOURCES backup_mutants_test.cc disk_mutants_test.cc divergence_mutants_test.cc feed_mutants_test.cc flow_mutants_test.cc import_mutants_test.cc
                           members_mutants_test.cc offer_mutants_test.cc read_mutants_test.cc restore_mutants_test.cc shard_feed_mutants_test.cc time_mutants_test.cc)
 # Those that runs with a certain feature find.
-cluster_bugs_test(feature_mutants_test TIMEOUT 900
+cluster_bugs_test(feature_mutants_test USES coterie_transfer_trial TIMEOUT 900
                   SOURCES allowance_mutants_test.cc copy_mutants_test.cc encryption_mutants_test.cc eventual_mutants_test.cc everything_mutants_test.cc
                           search_mutants_test.cc survey_mutants_test.cc tiering_mutants_test.cc witness_mutants_test.cc zones_mutants_test.cc)
 

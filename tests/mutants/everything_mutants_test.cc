@@ -8,10 +8,10 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/encryption/cryptography.h"
+#include "coterie/tools/transfer_trial/transfer_incidents.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/plan/plan_features.h"
-#include "coterie/tools/trial/side/incidents.h"
 #include "coterie/tools/trial/side/scenes/scenes.h"
 #include "tests/mutants/hunt.h"
 

@@ -125,7 +125,7 @@ std::vector<std::string> within_reach() {
   // These have tests of their own: see tiering_bugs.cmake, and the files that are named after them.
   for (const char* prefix :
        {"tiering-", "increment-", "search-", "witness-", "reused-", "replicaof-", "survey-",
-        "admin-", "port-", "bundle-", "rest-", "distance-", "erasure-", "standby-", "key-restore-"})
+        "admin-", "port-", "bundle-", "rest-", "distance-", "erasure-", "standby-"})
     std::erase_if(names, [&](const std::string& name) { return name.starts_with(prefix); });
   // These need an import: import_mutants_test.cc.
   for (const char* name :

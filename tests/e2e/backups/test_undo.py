@@ -1,4 +1,4 @@
-"""`coterie backup history`, `backup show` and `restore --url` with real clusters. Races and faults are in coterie/tools/trial/side/undo_incident.cc."""
+"""`coterie backup history`, `backup show` and `restore --url` with real clusters. Races and faults are in coterie/tools/transfer_trial/undo_incident.cc."""
 
 import json
 import re

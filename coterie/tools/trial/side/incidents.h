@@ -51,19 +51,9 @@ void old_copies_incident(Stage& stage);
 // A group is lost in the middle of a transaction. Only the locked keys wait, until it is given up.
 void lost_group_incident(Stage& stage);
 
-// standby_incident.cc
-// A standby that calls itself consistent holds one moment of its primary, while replies are lost, nodes crash, slots
-// move and its program starts anew.
-void standby_incident(Stage& stage);
-
 // twin_incident.cc
 // A cluster that is sharded and rearranged answers as one server does: searches, quotas, users and names.
 void unsharded_twin_incident(Stage& stage);
-
-// undo_incident.cc
-// A mistake is found in a backup and undone, while clients write, replies are lost, nodes crash, slots move and the
-// program is killed. No later write is overwritten, and all else is as it was before the mistake.
-void undo_incident(Stage& stage);
 
 // value_incidents.cc
 // A lone node refuses only what needs a damaged value, also if an acknowledged write has used it.

@@ -19,6 +19,8 @@ namespace coterie::trial {
 
 namespace {
 
+TransferIncidents transfer_incidents;
+
 std::optional<std::string> run_bare_raft(uint64_t seed) {
   Random random(seed);
   raft::ChaosOptions options{.seed = random.next(), .beats = random.chance(0.5)};
@@ -46,7 +48,7 @@ std::optional<std::string> run_bare_raft(uint64_t seed) {
 }
 
 std::optional<std::string> run_incident(uint64_t turn, uint64_t seed) {
-  constexpr std::pair<std::string_view, void (*)(Stage&)> incidents[] = {
+  const std::pair<std::string_view, void (*)(Stage&)> incidents[] = {
       {"a weaker --fsync", weaker_fsync_incident},
       {"a backlog of EVENTUAL", backlog_incident},
       {"a replica with wrong data", divergence_incident},
@@ -67,9 +69,10 @@ std::optional<std::string> run_incident(uint64_t turn, uint64_t seed) {
       {"a lost value", lost_value_incident},
       {"little room for values", scarce_room_incident},
       {"a large state", large_state_incident},
-      {"a mistake that is undone", undo_incident},
-      {"a standby", standby_incident}};
+      {"a mistake that is undone", transfer_incidents.undo},
+      {"a standby", transfer_incidents.standby}};
   const auto& [name, play] = incidents[turn % std::size(incidents)];
+  if (play == nullptr) return std::nullopt;
   Stage stage(seed);
   play(stage);
   return stage.broken().transform(
@@ -93,6 +96,8 @@ std::optional<std::string> run_side(uint64_t seed, uint64_t number,
 }
 
 }  // namespace
+
+void use_transfer_incidents(const TransferIncidents& incidents) { transfer_incidents = incidents; }
 
 std::optional<std::string> run_sides(const Plan& plan,
                                      const std::function<void(const std::string&)>& narrate) {

@@ -23,6 +23,15 @@ inline bool has_side_runs(const Plan& plan) {
   return plan.knobs.side_runs > 0 || plan.knobs.lone_entries > 0 || plan.knobs.bare_rounds > 0;
 }
 
+class Stage;  // stage/stage.h
+
+// Those of tools/transfer_trial, which this module cannot link. Until they are given, their turns pass without a run.
+struct TransferIncidents {
+  void (*undo)(Stage&) = nullptr;
+  void (*standby)(Stage&) = nullptr;
+};
+void use_transfer_incidents(const TransferIncidents& incidents);
+
 // Returns what went wrong. `narrate` may be empty. Of the coverage marks that the side runs take, only those stay
 // counted that need one (checks/reach.h).
 std::optional<std::string> run_sides(const Plan& plan,

@@ -1,4 +1,4 @@
-// The incident (incidents.h) in which a tenant's keys are found in a backup, and restored into the running cluster.
+// The incident (transfer_incidents.h) in which a tenant's keys are found in a backup, and restored into the running cluster.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -10,8 +10,8 @@
 #include "coterie/operate/backup/shipper.h"
 #include "coterie/operate/undo/plan_writer.h"
 #include "coterie/server/state/format/slot.h"
-#include "coterie/tools/trial/side/incidents.h"
-#include "coterie/tools/trial/side/stage/staged_source.h"
+#include "coterie/tools/transfer_trial/staged_source.h"
+#include "coterie/tools/transfer_trial/transfer_incidents.h"
 
 namespace coterie::trial {
 

@@ -1,5 +1,5 @@
 // See staged_source.h.
-#include "coterie/tools/trial/side/stage/staged_source.h"
+#include "coterie/tools/transfer_trial/staged_source.h"
 
 #include <utility>
 

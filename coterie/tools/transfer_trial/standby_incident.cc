@@ -1,12 +1,12 @@
-// The incident (incidents.h) in which the stage's cluster is the primary of a standby on a second stage.
+// The incident (transfer_incidents.h) in which the stage's cluster is the primary of a standby on a second stage.
 #include <optional>
 
 #include <fmt/format.h>
 
 #include "coterie/operate/standby/feeder.h"
 #include "coterie/operate/standby/roles.h"
-#include "coterie/tools/trial/side/incidents.h"
-#include "coterie/tools/trial/side/stage/staged_source.h"
+#include "coterie/tools/transfer_trial/staged_source.h"
+#include "coterie/tools/transfer_trial/transfer_incidents.h"
 
 namespace coterie::trial {
 
