@@ -94,7 +94,7 @@ struct SimFlags {
   OneRun one;
   ManyRuns many;
 
-  void feature(Flags& flags, const char* name, bool Options::* member, std::string help) {
+  void feature(Flags& flags, const char* name, bool Options::*member, std::string help) {
     switches.emplace_back(name, member);
     flags.on(name, features.*member, std::move(help));
   }

@@ -124,7 +124,7 @@ Result<backup::BackupOptions> backup_options(const Flags& flags, const BackupWis
 
 void catch_backup_signals() {
   catch_stop_signals();
-  struct sigaction action{};
+  struct sigaction action {};
   action.sa_handler = [](int) { stop_requests.reload = true; };
   action.sa_flags = SA_RESTART;
   ::sigaction(SIGHUP, &action, nullptr);
