@@ -111,7 +111,7 @@ Result<void> parse_timeouts(const ServeSettings& settings, server::ServeOptions&
 // As typed or written, but for what means nothing: blanks around a value, capital letters in a
 // word.
 ServeSettings without_slips(ServeSettings settings) {
-  for (std::string ServeSettings::* value :
+  for (std::string ServeSettings::*value :
        {&ServeSettings::node, &ServeSettings::listen, &ServeSettings::http, &ServeSettings::fsync,
         &ServeSettings::request_timeout, &ServeSettings::election_timeout,
         &ServeSettings::maxclients, &ServeSettings::io_threads, &ServeSettings::io_uring,
@@ -119,7 +119,7 @@ ServeSettings without_slips(ServeSettings settings) {
         &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
         &ServeSettings::set_aside_when_removed})
     settings.*value = without_blanks(settings.*value);
-  for (std::string ServeSettings::* word :
+  for (std::string ServeSettings::*word :
        {&ServeSettings::http, &ServeSettings::fsync, &ServeSettings::disk_io,
         &ServeSettings::io_uring, &ServeSettings::log_level, &ServeSettings::log_format,
         &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,

@@ -126,7 +126,7 @@ struct ServeSettings {
 // A name, the member it sets, and what the help says of it.
 struct ServeSetting {
   const char* name;
-  std::string ServeSettings::* member;
+  std::string ServeSettings::*member;
   const char* value;
   const char* help;
   const char* heading = nullptr;  // of the section of the help that begins with this setting

@@ -142,9 +142,9 @@ class Year(ClusterTest):
         client.delete(*TENANT)
         client.set("tenant:7:0", "written later")
         place = ["--from", self.folder / "east", "--key-file", self.key]
-        flags = wait_until(lambda: re.search(r"deleted .*(--at \S+ --until \S+)", subprocess.run(
+        flags = wait_until(lambda: re.search(r"deleted .*\n +to undo: (.*)", subprocess.run(
             [BINARY, "backup", "history", *place, "--prefix", "tenant:7:"], capture_output=True, text=True).stdout), "the backup to have it", step_s=0.3)[1]
-        subprocess.run([BINARY, "restore", *place, *flags.split(), "--prefix", "tenant:7:", "--url", self.east.leader().url(), *self.login])
+        self.assertIn("kept", self.operate("restore", *place, *flags.split(), "--prefix", "tenant:7:", "--accept-loss", at=self.east))
         self.assertEqual(client.mget(*TENANT), ["written later", *list(TENANT.values())[1:]])
 
     def switch_as_planned(self):

@@ -106,7 +106,10 @@ TEST(EverythingMutants, ThatRehearsalsFind) {
        {std::tuple("standby-half-round-looks-whole", rehearsal::rehearse_standby, "generations"),
         {"standby-stages-nothing", rehearsal::rehearse_standby, "generations"},
         {"standby-promoted-within-a-round", rehearsal::rehearse_standby, "generations|lost writes"},
-        {"standby-leaves-two-primaries", rehearsal::rehearse_standby, "goes on taking writes"}}) {
+        {"standby-leaves-two-primaries", rehearsal::rehearse_standby, "goes on taking writes"},
+        {"key-restore-does-not-watch", rehearsal::rehearse_undo, "overwrites a later write"},
+        {"key-restore-trusts-the-backup", rehearsal::rehearse_undo, "overwrites a later write"},
+        {"key-restore-renames-half-a-value", rehearsal::rehearse_undo, "is not as it was"}}) {
     ASSERT_TRUE(choose_mutant(mutant));
     std::optional<std::string> wrong;
     for (uint64_t seed = 1; seed <= 100 && !wrong; ++seed) wrong = rehearse(seed);

@@ -35,6 +35,15 @@ constexpr size_t step_bytes_least = 256u << 10;
 
 }  // namespace
 
+Feeder::Feeder(ClusterLink& primary, ClusterLink& standby, FollowOptions options)
+    : primary_(primary),
+      standby_(standby),
+      options_(std::move(options)),
+      tracker_({}, false,
+               [this](const undo::KeyChange& change) { writers_.add(change.key, change.cause); }) {
+  tracker_.on_whole_database = [this](const undo::Cause& cause) { writers_.add_for_all(cause); };
+}
+
 Result<bool> Feeder::is_promoted() {
   COTERIE_CHECK(primary_.connect());
   COTERIE_CHECK(standby_.connect());
@@ -74,6 +83,7 @@ Result<void> Feeder::advance_mirror() {
   const bool had_connection = primary_.is_connected();
   COTERIE_TRY(reader, primary_.connect());
   if (!had_connection) mirror_->forget_connection();
+  mirror_->track_by(notes_writers_ ? &tracker_ : nullptr);
   const Result<void> advanced = mirror_->advance(*reader, primary_.source());
   if (advanced) return {};
   Error error = advanced.error();
@@ -138,6 +148,8 @@ Result<void> Feeder::read_standby() {
   const state::StateData& control = held.groups().at(state::control_group).data();
   knows_limit_ =
       !control.settings.tiering && (control.shard == nullptr || control.settings.maxmemory == 0);
+  // The logs of groups are replayed one after the other, so a note could not be matched with its keys.
+  notes_writers_ = control.has(Feature::promotions) && control.shard == nullptr;
   differences_.emplace(held.groups());
   // A former primary may remember requests whose effects it is about to lose.
   const std::string_view forget_names[] = {"standby-names"};
@@ -185,6 +197,10 @@ Result<void> Feeder::send_differences(const state::StandbyPosition& goal) {
   };
   // The mirror goes on during the calls of `add`.
   const Groups moment = mirror_->groups();
+  for (const Payload& piece : writers_.take_pieces()) {
+    const std::string_view words[] = {"standby-writers", piece.view()};
+    if (notes_writers_) COTERIE_CHECK(add(0, words));
+  }
   if (lacks_room_) {
     COTERIE_CHECK(differences_->write_removals(moment, add));
     if (standby_.added_bytes() > 0) COTERIE_CHECK(send_added());

@@ -36,8 +36,9 @@ class Feeder {
   enum class End : uint8_t { stopped, promoted, stopped_before_fence };
 
   // The links outlive it.
-  Feeder(ClusterLink& primary, ClusterLink& standby, FollowOptions options)
-      : primary_(primary), standby_(standby), options_(std::move(options)) {}
+  Feeder(ClusterLink& primary, ClusterLink& standby, FollowOptions options);
+  Feeder(const Feeder&) = delete;
+  Feeder& operator=(const Feeder&) = delete;
 
   // Errors as those of a ClusterLink. Another iteration may follow any of them.
   Result<void> iteration();
@@ -63,6 +64,9 @@ class Feeder {
   ClusterLink& primary_;
   ClusterLink& standby_;
   FollowOptions options_;
+  undo::WriterNotes writers_;
+  undo::ChangeTracker tracker_;
+  bool notes_writers_ = false;  // the standby can take such notes
   std::optional<Mirror> mirror_;
   Instant advance_at_;                      // during long work
   std::optional<Differences> differences_;  // none: what the standby has is not known

@@ -172,7 +172,7 @@ void Mirror::apply(GroupId group, const Entry& entry) {
       (state.settings().tiering || values_->ignores_tiering))
     state.store_values_in(values_);
   state::ApplyEffects effects;
-  state.apply(entry, effects);
+  tracker_ != nullptr ? tracker_->apply(entry, state, effects) : state.apply(entry, effects);
 }
 
 }  // namespace coterie::standby

@@ -9,6 +9,7 @@
 
 #include "coterie/operate/backup/node_reader.h"
 #include "coterie/operate/backup/scratch_values.h"
+#include "coterie/operate/undo/change_tracker.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::standby {
@@ -26,6 +27,9 @@ class Mirror {
   // Goes on to the present. Fault::not_found: the log is gone or has another history, so load a new mirror.
   // After any error, replies may be under way.
   Result<void> advance(backup::NodeReader& reader, const backup::Source& clock);
+  void track_by(undo::ChangeTracker* tracker) {
+    tracker_ = tracker;
+  }                                                 // which outlives it, or is null
   void forget_connection() { is_linked_ = false; }  // the next advance() has another reader
 
   // Both REQUIRE: the last advance() has succeeded. The groups are one moment of the cluster, and have all
@@ -43,6 +47,7 @@ class Mirror {
   void apply(GroupId group, const Entry& entry);
 
   std::shared_ptr<state::StoredValues> values_ = backup::scratch_values();
+  undo::ChangeTracker* tracker_ = nullptr;
   Groups groups_;
   std::map<GroupId, node::GroupPosition> ends_;
   int64_t until_ms_ = 0;

@@ -15,6 +15,10 @@ namespace coterie::rehearsal {
 // primary stops.
 std::optional<std::string> rehearse_standby(uint64_t seed);
 
+// A mistake is found in a backup and undone, while clients write, replies are lost, nodes crash, slots move and the
+// program is killed. No later write is overwritten, and all else is as it was before the mistake.
+std::optional<std::string> rehearse_undo(uint64_t seed);
+
 // The one that is the seed's turn. Most seeds have none.
 std::optional<std::string> rehearse(uint64_t seed);
 

@@ -12,24 +12,26 @@ class StageSource::Line final : public backup::Link {
       : source_(source), socket_(std::move(socket)) {
     socket_->piece_bytes = 64u << 10;
   }
-  ~Line() override {
-    socket_->has_left = true;
-    source_.stage_.simulation().poke(socket_->node);
-  }
+  ~Line() override { leave(); }
 
   Result<void> send(std::span<const std::string_view> words) override {
-    if (source_.is_cut_off) return fail(Fault::io, "no route");
-    source_.stage_.write(*socket_,
-                         trial::encode_request(asked_.emplace_back(words.begin(), words.end())));
+    const bool breaks = source_.before_request && source_.before_request(words);
+    if (is_broken()) return fail(Fault::io, "the connection is broken");
+    trial::Stage& stage = source_.stage_;
+    stage.write(*socket_, trial::encode_request(asked_.emplace_back(words.begin(), words.end())));
+    if (!breaks) return {};
+    stage.pass(microseconds(stage.random().between(0, 20'000)));
+    leave();
     return {};
   }
 
   Result<resp::Value> receive(Duration patience) override {
     std::optional<resp::Value> reply;
     source_.stage_.pass(patience, [&] {
+      if (reply || socket_->has_left) return true;
       socket_->parser.feed(std::exchange(socket_->received, {}));
       reply = socket_->parser.next().value_or(std::nullopt);
-      return reply || socket_->is_closed || source_.is_cut_off;
+      return reply || is_broken();
     });
     if (!reply) return fail(Fault::io, "the connection broke");
     const trial::Stage::Words words = std::move(asked_.front());
@@ -44,6 +46,12 @@ class StageSource::Line final : public backup::Link {
   }
 
  private:
+  bool is_broken() const { return socket_->has_left || socket_->is_closed || source_.stopping(); }
+  void leave() {
+    socket_->has_left = true;
+    source_.stage_.simulation().poke(socket_->node);
+  }
+
   StageSource& source_;
   const trial::Stage::Socket socket_;
   std::deque<trial::Stage::Words> asked_;

@@ -25,6 +25,8 @@ class StageSource final : public backup::Source {
 
   double loss = 0;          // the share of the replies that are lost with their connections
   bool is_cut_off = false;  // nothing gets through, and the program is told to stop
+  // True: the connection breaks soon after the request is sent, so that may or may not be executed.
+  std::function<bool(std::span<const std::string_view>)> before_request;
   // The first is called when a request has been answered. Neither is called within itself.
   std::function<void(std::span<const std::string>)> after_request;
   std::function<void()> after_wait;

@@ -101,7 +101,8 @@ class Standby(JobTest):
         self.west = self.cluster(count, [*flags, "--backup-to", str(self.folder / "west"), "--standby-of", urls])
 
     def catch_up(self, primary, standby):
-        mark = str(wait_until(lambda: primary.leader().client().incr("mark"), "a write"))
+        mark = os.urandom(8).hex()
+        wait_until(lambda: primary.leader().client().set("mark", mark), "a write")
         wait_until(lambda: standby.leader().client().get("mark") == mark, "the standby to have the newest write")
 
     def standby(self, verb, primary, standby, *flags, code=0):
@@ -142,6 +143,20 @@ class Standby(JobTest):
         for place in "east", "west":
             self.wait_for_backup(self.folder / place)
             self.assertEqual(self.restored(self.folder / place).mget("kept", "both", "newer", "late"), ["1", "3", "1", None])
+
+    def test_the_backup_of_a_standby_tells_who_wrote_at_the_primary(self):
+        self.pair()
+        self.east[1].client().execute_command("ACL SETUSER cleanup on >secret ~* +@all")
+        self.east[1].client().mset({"t:1": 1, "t:2": 2})
+        wait_for_job(self.west, "backup")
+        self.catch_up(self.east, self.west)
+        cleanup = self.east[1].client(username="cleanup", password="secret")
+        for mistake in ("EVAL", "redis.call('del', 't:1')", 0), ("FLUSHALL",):
+            cleanup.execute_command(*mistake)
+            self.catch_up(self.east, self.west)
+        self.wait_for_backup(self.folder / "west")
+        history = self.coterie("backup", "history", "--from", self.folder / "west", "--prefix", "t:")
+        self.assertRegex(history, "DEL in a script by cleanup, copied from the primary, deleted 't:1'\n.*\n.*FLUSHALL by cleanup, copied .* 't:2'")
 
     def test_a_cluster_with_data_is_left_alone_and_a_drill_spares_the_primary(self):
         east, west = self.cluster(1), self.cluster(1)

@@ -33,7 +33,7 @@ constexpr SettingSyntax script_steps_of_level_4 = syntax::integer(10'000, 1'000'
 // About what Redis does in ten seconds.
 constexpr int64_t default_script_steps_of_level_5 = 5'000'000'000;
 
-constexpr ClusterSetting of_pauses(std::string_view name, int64_t ClusterSettings::* field) {
+constexpr ClusterSetting of_pauses(std::string_view name, int64_t ClusterSettings::*field) {
   return {name, field, syntax::integer(), {}, first_level_of(Feature::cluster_pauses)};
 }
 
@@ -43,7 +43,7 @@ Result<void> check_renamings(std::string_view list) {
 }
 
 constexpr ClusterSetting of_record(std::string_view name, Feature feature,
-                                   std::string ClusterSettings::* field) {
+                                   std::string ClusterSettings::*field) {
   const auto any_text = [](std::string_view) { return Result<void>(); };
   return {name, nullptr, {}, {}, first_level_of(feature), field, any_text};
 }

@@ -125,12 +125,12 @@ const ClusterSettings& default_cluster_settings(uint16_t feature_level = 4);
 
 struct ClusterSetting {
   std::string_view name;
-  int64_t ClusterSettings::* field;
+  int64_t ClusterSettings::*field;
   SettingSyntax syntax;
   std::string_view alias = {};  // an older name
   uint16_t feature_level = 4;   // below it, entries do not know the setting
   // For a text, which may be empty, these replace `field` and `syntax`.
-  std::string ClusterSettings::* text_field = nullptr;
+  std::string ClusterSettings::*text_field = nullptr;
   Result<void> (*check_text)(std::string_view) = nullptr;
 
   // The text of this value in SettingValues.

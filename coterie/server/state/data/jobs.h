@@ -23,7 +23,7 @@ inline constexpr uint16_t change_job_number = 1271;
 
 struct JobKind {
   std::string_view name;
-  std::string ClusterSettings::* record;
+  std::string ClusterSettings::*record;
 };
 inline constexpr JobKind backup_job{"backup", &ClusterSettings::backup_job};
 inline constexpr JobKind standby_job{"standby", &ClusterSettings::standby_job};

@@ -65,7 +65,7 @@ Promotion Promotion::parse(std::string_view text) {
 }
 
 bool is_copied_to_standby(const ClusterSetting& setting) {
-  constexpr int64_t ClusterSettings::* sizes[] = {
+  constexpr int64_t ClusterSettings::*sizes[] = {
       &ClusterSettings::maxmemory, &ClusterSettings::memory_credit, &ClusterSettings::once_memory,
       &ClusterSettings::fence_memory, &ClusterSettings::view_memory};
   return setting.text_field == nullptr && std::ranges::count(sizes, setting.field) == 0;
