@@ -135,7 +135,8 @@ Reply execute_part(const StateData& state, const ReadPart& part, uint64_t chance
   ReplyBuilder all(256, std::min<uint64_t>(part.reply_bytes_max, reply_bytes_max));
   each_read_in(part.commands.view(), [&](const auto& command, uint8_t db, const auto& args) {
     const size_t number = contents.reply_ends.size(), listed = activity.accesses.size();
-    ReplyBuilder own(0, all.bytes_max());
+    // With the part's smaller limit, a command would refuse a reply that it can give when it is alone.
+    ReplyBuilder own(0);
     std::unique_ptr<StateData> with_lent;
     if (const Crossing* crossing = crossing_at(part, number)) {
       with_lent = std::make_unique<StateData>(state);

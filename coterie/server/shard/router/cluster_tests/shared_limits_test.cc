@@ -252,6 +252,21 @@ TEST_F(SharedLimits, TheRepliesOfAllGroupsShareOneLimit) {
   EXPECT_THAT(reply, StartsWith("-ERR the reply is too large: more than 399"));
 }
 
+TEST_F(SharedLimits, APipelineGetsEveryReplyThatItsCommandsGetAlone) {
+  const std::string value(700'000, 'x');
+  for (const char* name : {"a", "b"}) run({"rpush", name, value, value, value});
+  const std::vector<Words> reads = {
+      {"lrange", "a", "0", "-1"}, {"llen", "a"}, {"lrange", "b", "0", "-1"}, {"dump", "b"}};
+  std::vector<node::Ticket> tickets;
+  tickets.reserve(reads.size());
+  for (const Words& read : reads) tickets.push_back(cluster_.submit(read));
+  std::vector<size_t> sizes;
+  sizes.reserve(reads.size());
+  for (const node::Ticket ticket : tickets) sizes.push_back(cluster_.await(ticket).size());
+  for (size_t i = 0; i < reads.size(); ++i) EXPECT_EQ(sizes[i], run(reads[i]).size()) << i;
+  EXPECT_GT(sizes[0], 3 * value.size());
+}
+
 TEST_F(SharedLimits, DataGroupsKeepFewScriptsAndRunAll) {
   set_ceiling(16'000'000);
   std::vector<Words> calls;
