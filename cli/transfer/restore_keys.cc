@@ -120,15 +120,16 @@ bool are_related_clusters(std::string_view one, std::string_view other) {
          node::are_related(first, second);
 }
 
-Result<void> check_relation(const undo::PastKeys& past, const std::string& target) {
+Result<void> check_relation(const undo::PastKeys& past, const undo::LiveCluster::Identity& target) {
   const std::string own = past.snapshot.cluster.text();
-  if (are_related_clusters(own, target) ||
-      (past.standby && are_related_clusters(past.standby->primary, target)))
+  if (are_related_clusters(own, target.cluster) ||
+      are_related_clusters(own, target.former_primary) ||
+      (past.standby && are_related_clusters(past.standby->primary, target.cluster)))
     return {};
   return fail(Fault::refused,
               fmt::format("the backup is of cluster {}, but --url names cluster {}. To restore "
                           "into it anyway, add --other-cluster",
-                          own, target));
+                          own, target.cluster));
 }
 
 }  // namespace
@@ -191,7 +192,7 @@ Result<KeyRestore::Request> KeyRestore::read_request(const Backup& given) const 
 }
 
 Result<undo::PastKeys> KeyRestore::read_backup(const Backup& given, const Request& request,
-                                               const std::string& target) const {
+                                               const undo::LiveCluster::Identity& target) const {
   COTERIE_TRY(stored, open_backup(given.from, given.chain));
   Progress progress{std::string(key_restore_command)};
   COTERIE_TRY(past, undo::read_past_keys(*stored.store, stored.chains, request.question,
@@ -222,7 +223,7 @@ Result<int> KeyRestore::restore(const Backup& given, const Request& request,
                 "this user may not ask which cluster --url names: give it +coterie|status, or add "
                 "--other-cluster");
   }
-  COTERIE_TRY(past, read_backup(given, request, target.cluster));
+  COTERIE_TRY(past, read_backup(given, request, target));
   const std::string time = backup::time_text(past.standby ? past.standby->until_ms : past.at_ms);
   const undo::PlanRules& rules = request.rules;
   // Otherwise a mistyped prefix or moment would pass for a success, or delete all keys.

@@ -35,7 +35,7 @@ class KeyRestore {
 
   Result<Request> read_request(const Backup& given) const;
   Result<undo::PastKeys> read_backup(const Backup& given, const Request& request,
-                                     const std::string& target) const;
+                                     const undo::LiveCluster::Identity& target) const;
   Result<int> restore(const Backup& given, const Request& request,
                       undo::LiveCluster& cluster) const;
 

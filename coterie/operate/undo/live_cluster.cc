@@ -6,6 +6,7 @@
 #include "coterie/base/text/readable.h"
 #include "coterie/operate/import/connection.h"
 #include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::undo {
@@ -121,6 +122,8 @@ Result<LiveCluster::Identity> LiveCluster::identify() {
   COTERIE_CHECK(retry([&]() -> Result<void> {
     COTERIE_TRY(role, ask_if_allowed({"COTERIE", "IMPORT", "STATUS"}));
     identity = {cluster_, role.find("standby-owner") != nullptr};
+    if (const resp::Value* promotion = role.find("promotion"))
+      identity.former_primary = state::Promotion::parse(promotion->text).primary;
     return {};
   }));
   return identity;
@@ -182,16 +185,9 @@ Result<LiveCluster::Seen> LiveCluster::read(std::span<const std::string_view> ke
     COTERIE_CHECK(send({"PEXPIRETIME", key}));
     COTERIE_CHECK(send({"DUMP", key}));
   }
-  std::vector<std::pair<size_t, int64_t>> refused;  // with their deadlines
   for (size_t i = 0; i < keys.size(); ++i) {
     COTERIE_TRY(deadline, receive());
     const int64_t deadline_ms = deadline.integer < 0 ? state::no_deadline : deadline.integer;
-    COTERIE_TRY(is_read, receive_dump(deadline_ms, seen.keys[i]));
-    if (!is_read) refused.emplace_back(i, deadline_ms);
-  }
-  // In a sharded cluster, the replies of a pipeline share the room that one would have.
-  for (const auto& [i, deadline_ms] : refused) {
-    COTERIE_CHECK(send({"DUMP", keys[i]}));
     COTERIE_CHECK(receive_dump(deadline_ms, seen.keys[i]));
   }
   COTERIE_CHECK(send({"TIME"}));
@@ -200,15 +196,15 @@ Result<LiveCluster::Seen> LiveCluster::read(std::span<const std::string_view> ke
   return seen;
 }
 
-// False: the value is too large for a reply, or is damaged.
-Result<bool> LiveCluster::receive_dump(int64_t deadline_ms, Fingerprint& key) {
+// The fingerprint is unknown if the value is too large for a reply, or is damaged.
+Result<void> LiveCluster::receive_dump(int64_t deadline_ms, Fingerprint& key) {
   COTERIE_TRY(dump, receive_any());
   if (dump.is_error() && !dump.text.starts_with("ERR")) return std::unexpected(error_in(dump));
   key = dump.is_error()  ? Fingerprint::unknown()
         : dump.is_null() ? Fingerprint()
                          : Fingerprint::of_dump(dump.text, deadline_ms);
   state::reclaim_all();  // there is no event loop that would free a large value
-  return !dump.is_error();
+  return {};
 }
 
 Result<void> Transaction::add(std::span<const std::string_view> words) {

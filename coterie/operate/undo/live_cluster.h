@@ -27,6 +27,7 @@ class LiveCluster {
   struct Identity {
     std::string cluster;  // empty: the user may not ask
     bool is_standby = false;
+    std::string former_primary = {};  // of a standby that has been promoted
   };
   struct Seen {
     std::vector<Fingerprint> keys;
@@ -52,8 +53,7 @@ class LiveCluster {
   Result<resp::Value> receive();
   Result<resp::Value> ask(std::initializer_list<std::string_view> words);
   Result<void> run(std::initializer_list<std::string_view> words);  // the same without the reply
-  // One round trip if none of the keys exists, and otherwise three, plus one for each very large value.
-  // With `watches`, WATCH comes first.
+  // One round trip if none of the keys exists, and otherwise three. With `watches`, WATCH comes first.
   Result<Seen> read(std::span<const std::string_view> keys, bool watches);
   static Error error_in(const resp::Value& reply);  // REQUIRES: reply.is_error()
 
@@ -62,7 +62,7 @@ class LiveCluster {
   Result<resp::Value> receive_any();
   Result<resp::Value> ask_if_allowed(std::initializer_list<std::string_view> words);
   Result<int64_t> receive_time();
-  Result<bool> receive_dump(int64_t deadline_ms, Fingerprint& key);
+  Result<void> receive_dump(int64_t deadline_ms, Fingerprint& key);
 
   backup::Source& source_;
   const uint8_t db_;

@@ -242,9 +242,23 @@ class Restore(UndoTest):
         self.back_up(standby)
         self.assertIn("UNLINK t:a", self.read("backup", "list", "--find", "DEL t:a"))
         mistake = self.history("--name", "t:a")[-1]
-        self.assertEqual((mistake["command"], mistake["copied_from_primary"]), ("UNLINK", True))
+        self.assertEqual((mistake["command"], mistake["copied_from_primary"]), ("DEL", True))
         self.assertIn("names a standby", self.restore("--name", "t:a", *mistake["undo_with"], node=standby, code=1))
         self.restore("--name", "t:a", *mistake["undo_with"])
         self.assertEqual(self.ask("GET t:a"), [b"1"])
         status = raw(standby.client()).execute_command("COTERIE", "IMPORT", "STATUS")
         self.assertIn(str(self.read("restore", "--data", self.folder / "new", "--json")["until_ms"]), status[status.index("position") + 1])
+
+    def test_into_a_promoted_standby_from_the_backup_of_its_primary(self):
+        self.begin()
+        self.ask("MSET t:a 1 other 1")
+        at = self.back_up()
+        self.ask("DEL t:a")
+        standby = self.cluster(1)[1]
+        pair = "--from", self.node.url(), "--url", standby.url()
+        self.coterie("standby", "create", *pair)
+        self.spawn(BINARY, "standby", "follow", *pair, "--interval", "20ms", stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        wait_until(lambda: standby.client().exists("other"), "the copy")
+        self.coterie("standby", "promote", *pair, "--accept-loss")
+        self.restore("--name", "t:a", "--at", at, node=standby)
+        self.assertEqual(standby.client().get("t:a"), "1")
