@@ -1,6 +1,6 @@
 // The rare paths of a module are marked (base/coverage_mark.h); after all of its tests each has
 // been taken, or it is not known to work. Linked into the test programs of the modules that say
-// RARE_PATHS, with COTERIE_MODULE_FOLDER and COTERIE_WITH_SUBFOLDERS.
+// RARE_PATHS, which COTERIE_MODULES lists.
 //
 // A run of all tests checks that at its end. ctest runs each test in a process of its own: such a
 // process writes the marks that it reached into a file beside the program, and the test RarePaths,
@@ -24,17 +24,34 @@ using ::testing::TestInfo;
 using ::testing::UnitTest;
 using Marks = std::set<std::string>;
 
-bool is_in_module(std::string_view file) {
-  if (COTERIE_WITH_SUBFOLDERS) return file.find(COTERIE_MODULE_FOLDER "/") != file.npos;
-  return file.substr(0, file.rfind('/')).ends_with(COTERIE_MODULE_FOLDER);
+struct Module {
+  std::string_view program, folder;
+  bool has_subfolders;
+
+  bool has(std::string_view file) const {
+    if (has_subfolders) return file.contains(fmt::format("{}/", folder));
+    return file.substr(0, file.rfind('/')).ends_with(folder);
+  }
+};
+
+std::filesystem::path own_program() { return std::filesystem::read_symlink("/proc/self/exe"); }
+
+// The programs of the planted bugs have no module.
+Module own_module() {
+  const std::string name = own_program().filename();
+  for (const Module& one : std::initializer_list<Module>{COTERIE_MODULES}) {
+    if (name.starts_with(one.program)) return one;
+  }
+  return {{}, "an unknown module", false};
 }
 
 // The module's marks that this process has passed at least so often.
 Marks marks_passed(uint64_t times) {
+  const Module own = own_module();
   Marks marks;
   for (const CoverageMark& site : coverage_marks()) {
     const std::string_view file = site.file;
-    if (is_in_module(file) && *site.count >= times)
+    if (own.has(file) && *site.count >= times)
       marks.insert(fmt::format("{} ({}:{})", site.name, file, site.line));
   }
   return marks;
@@ -42,7 +59,8 @@ Marks marks_passed(uint64_t times) {
 
 void expect_all(const Marks& reached) {
   const Marks all = marks_passed(0);
-  EXPECT_FALSE(all.empty()) << "no path of " COTERIE_MODULE_FOLDER " is marked: drop RARE_PATHS";
+  EXPECT_FALSE(all.empty()) << "no path of " << own_module().folder
+                            << " is marked: drop RARE_PATHS";
   for (const std::string& mark : all)
     EXPECT_TRUE(reached.contains(mark)) << "no test reached: " << mark;
 }
@@ -58,7 +76,7 @@ std::vector<const TestInfo*> all_tests() {
 }
 
 std::filesystem::path marks_file(const TestInfo& test) {
-  const auto program = std::filesystem::read_symlink("/proc/self/exe");
+  const auto program = own_program();
   return program.parent_path() / "marks" / program.filename() / test.test_suite_name() /
          fmt::format("{}.txt", test.name());
 }
