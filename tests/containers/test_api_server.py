@@ -47,6 +47,7 @@ class Rendering(WithFolder):
                              ({"shards": -1}, "shards"), ({"settings": {"cluster": "1=a:1"}}, "cluster"),
                              ({"tls": {"enabled": True}}, "tls.serverSecret"), ({"updateStrategy": "Recreate"}, "updateStrategy"),
                              ({**WITNESSED, "replicas": 1}, "witness.enabled needs 2"), ({"witness": {"enable": True}}, "enable"),
+                             ({"backup": {"enabled": True, "continuous": True}}, "backup.s3.url"), ({"standby": {"of": "redis://east"}}, "standby.secret"),
                              ({"backup": {"enabled": True, "serviceAccount": {"annotations": {"a": "b"}}}}, "serviceAccount.create")):
             with self.subTest(name), self.assertRaisesRegex(AssertionError, f"(?s)Error.*{name}"):
                 render(self.folder, values)
@@ -74,6 +75,22 @@ class Rendering(WithFolder):
             self.assertIn("--key-file=/etc/coterie/backup/key", pod["containers"][0]["args"])
             self.assertEqual("--accept-loss" in pod["containers"][0]["args"], bool(backup))
             self.assertIn({"name": "key", "secret": {"secretName": secret, "defaultMode": 288}}, pod["volumes"])
+
+    def test_the_nodes_get_what_their_jobs_need_and_the_witness_does_not(self):
+        objects = render(self.folder, {**EVERYTHING, **WITNESSED, "backup": {**EVERYTHING["backup"], "continuous": True},
+                                       "standby": {"of": "rediss://east:7379", "secret": "east"}})
+        self.assertNotIn("CronJob", [one["kind"] for one in objects])
+        node, witness = (stateful_set_of(objects, ordinal)["spec"]["template"]["spec"] for ordinal in (0, WITNESS))
+        container = node["containers"][0]
+        self.assertLessEqual({"--backup-to=s3://bucket/db", "--backup-key-file=/etc/coterie/backup/key",
+                              "--standby-of=rediss://east:7379?password_file=/etc/coterie/standby/password&ssl_ca_certs=/etc/coterie/standby/ca.crt"},
+                             set(container["args"]))
+        secrets_by_volume = {volume["name"]: volume["secret"]["secretName"] for volume in node["volumes"] if "secret" in volume}
+        mounted = {mount["mountPath"]: secrets_by_volume.get(mount["name"]) for mount in container["volumeMounts"]}
+        self.assertEqual([mounted[f"/etc/coterie/{folder}"] for folder in ("backup", "s3", "standby")], ["key", "s3-ca", "east"])
+        self.assertIn({"name": "AWS_CA_BUNDLE", "value": "/etc/coterie/s3/ca.crt"}, container["env"])
+        self.assertEqual((container["envFrom"], node["serviceAccountName"]), ([{"secretRef": {"name": "s3"}}], f"{RELEASE}-coterie-backup"))
+        self.assertNotRegex(json.dumps(witness), "backup|standby|AWS_")
 
     def test_shards_bring_a_hook_and_restart_no_pod(self):
         plain, sharded = render(self.folder, {}), render(self.folder, {"replicas": 12, "shards": 8})

@@ -60,5 +60,7 @@ coterie_python_test(engines.upgrade ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade.py)
 coterie_python_test(engines.sharded_upgrade ${CMAKE_CURRENT_SOURCE_DIR}/test_sharded_upgrade.py)
 coterie_python_test(engines.stopped_upgrade ${CMAKE_CURRENT_SOURCE_DIR}/test_stopped_upgrade.py)
 coterie_python_test(engines.secured_upgrade ${CMAKE_CURRENT_SOURCE_DIR}/test_secured_upgrade.py)
-set_tests_properties(engines.upgrade engines.secured_upgrade engines.stopped_upgrade engines.sharded_upgrade PROPERTIES TIMEOUT 3600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
+coterie_python_test(engines.upgraded_copies ${CMAKE_CURRENT_SOURCE_DIR}/test_upgraded_copies.py)
+set_tests_properties(engines.upgrade engines.secured_upgrade engines.stopped_upgrade engines.sharded_upgrade engines.upgraded_copies
+                     PROPERTIES TIMEOUT 3600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "COTERIE_ENGINES=${COTERIE_ENGINES}")
