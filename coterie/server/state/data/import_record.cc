@@ -45,11 +45,11 @@ void reply_import_status(const StateData& state, const ImportTarget& target, Rep
   const bool has_promotions = state.has(Feature::promotions);
   reply.map(std::size(texts) + std::size(numbers) + (record.is_standby ? 1 : 0) +
             (has_promotions ? 1 : 0));
-  if (has_promotions) reply.bulk("promotion"), reply.bulk(state.settings.promotion);
   if (record.is_standby) reply.bulk("standby-owner"), reply.bulk(record.owner);
   for (const auto& [name, text] : texts) reply.bulk(name), reply.bulk(text);
   for (const auto& [name, number] : numbers)
     reply.bulk(name), reply.integer(static_cast<int64_t>(number));
+  if (has_promotions) reply.bulk("promotion"), reply.bulk(state.settings.promotion);
 }
 
 void follow_import(StateData& state, std::string_view owner, std::string_view source,
