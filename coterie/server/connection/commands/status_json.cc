@@ -110,11 +110,18 @@ void add_drained_groups(const node::NodeStatus& status, const node::Shards& shar
   out["groups_led"] = std::move(led);
 }
 
-boost::json::object jobs_json(const std::vector<node::JobStatus>& jobs) {
-  boost::json::object out;
-  for (const node::JobStatus& job : jobs)
-    out[job.name] = {{"node", job.node.value}, {"problem", job.problem}};
-  return out;
+void add_standby_and_jobs(const node::NodeStatus& status, boost::json::object& out) {
+  if (const auto& standby = status.standby) {
+    out["standby"] = {{"primary", standby->primary},
+                      {"until_ms", standby->until.value_or(WallTime{}).ms},
+                      {"consistent", standby->is_consistent},
+                      {"fenced", standby->is_fenced}};
+  }
+  if (status.copied_until) out["copied_until_ms"] = status.copied_until->ms;
+  boost::json::object jobs;
+  for (const node::JobStatus& job : status.jobs)
+    jobs[job.name] = {{"node", job.node.value}, {"problem", job.problem}};
+  if (!jobs.empty()) out["jobs"] = std::move(jobs);
 }
 
 }  // namespace
@@ -173,14 +180,7 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
   if (at_cluster_port) out["at_cluster_port"] = true;
   if (status.log_time.ms > 0) out["log_time_ms"] = status.log_time.ms;
   if (status.import_silent_ms) out["import_silent_ms"] = *status.import_silent_ms;
-  if (const auto& standby = status.standby) {
-    out["standby"] = {{"primary", standby->primary},
-                      {"until_ms", standby->until.value_or(WallTime{}).ms},
-                      {"consistent", standby->is_consistent},
-                      {"fenced", standby->is_fenced}};
-  }
-  if (status.copied_until) out["copied_until_ms"] = status.copied_until->ms;
-  if (!status.jobs.empty()) out["jobs"] = jobs_json(status.jobs);
+  add_standby_and_jobs(status, out);
   if (!status.preferred_zone.empty()) out["preferred_zone"] = status.preferred_zone;
   if (status.state_digest) out["state_digest"] = fmt::format("{:016x}", *status.state_digest);
   if (!status.group_digests.empty()) out["group_digests"] = digests_json(status.group_digests);
