@@ -36,7 +36,7 @@ class Mirror {
   // writes that were acknowledged before that time.
   const Groups& groups() const { return groups_; }
   int64_t until_ms() const { return until_ms_; }
-  // How long the last point of a sharded cluster took. Its groups were locked for no longer.
+  // The duration of a sharded cluster's last point, which is an upper bound for its locks.
   Duration point_time() const { return point_time_; }
 
  private:
