@@ -25,9 +25,7 @@ TEST(SimClock, OffsetAndDriftStayWithinTheirBounds) {
   bool slow = false;
   for (uint64_t seed = 0; seed < 50; ++seed) {
     Random random(seed);
-    ClockOptions options;
-    options.wall_offset_max = seconds(5);
-    options.drift_ppm_max = 500;
+    const ClockOptions options{.wall_offset_max = seconds(5), .drift_ppm_max = 500};
     const SimClock clock(options, random);
     const Now first = clock.at(at(0));
     EXPECT_LE(std::abs(first.wall.ms - options.start.ms), 5'000);
@@ -110,10 +108,7 @@ TEST(SimClock, NodesWakeByTheirOwnClock) {
 }
 
 TEST(SimClock, WallClocksStepByThemselves) {
-  SimOptions options;
-  options.clock.step_mean = seconds(1);
-  options.clock.step_max = milliseconds(500);
-  TestCluster cluster(options, 1);
+  TestCluster cluster({.clock = {.step_mean = seconds(1), .step_max = milliseconds(500)}}, 1);
   int steps = 0;
   cluster.simulation.on_trace([&](const TraceEvent& event) {
     if (event.kind != TraceKind::clock_stepped) return;

@@ -66,7 +66,6 @@ void crash_once(const Run& run, Seen& seen) {
   Model model;
   model.bytes.resize(8192);
   model.durable_size = 8192;
-  std::vector<std::string> last_unsynced;
   for (int step = 0; step < 30; ++step) {
     const bool completes = !run.pending || step < 20;
     if (random.chance(0.15) && completes) {

@@ -223,11 +223,6 @@ void FileImage::flip_bit(uint64_t offset, unsigned bit) {
   byte = static_cast<char>(static_cast<unsigned char>(byte) ^ (1u << bit));
 }
 
-void FileImage::overwrite_silently(uint64_t offset, std::string_view bytes) {
-  COTERIE_ASSERT(offset <= size_bytes_ && bytes.size() <= size_bytes_ - offset);
-  put(offset, bytes);
-}
-
 void FileImage::mark_unreadable(uint64_t offset, uint64_t size_bytes) {
   COTERIE_ASSERT(size_bytes > 0 && offset < size_bytes_);
   for (uint64_t s = offset / sector_bytes; s <= (offset + size_bytes - 1) / sector_bytes; ++s) {

@@ -51,7 +51,6 @@ class FileImage {
   // Damage, at once. A loss of power may bring back what an unsynced write had replaced: as with a
   // place that could not be read for once. REQUIRES: inside the file.
   void flip_bit(uint64_t offset, unsigned bit);
-  void overwrite_silently(uint64_t offset, std::string_view bytes);
   // Reads that touch these bytes fail until they are written again, by sector.
   void mark_unreadable(uint64_t offset, uint64_t size_bytes);
   bool readable(uint64_t offset, uint64_t size_bytes) const;

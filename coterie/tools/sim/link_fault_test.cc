@@ -19,18 +19,12 @@ struct Arrival {
 
 // Node 1 sends numbered frames to node 2, one a millisecond.
 struct Stream {
-  explicit Stream(uint64_t seed = 1, LinkOptions options = {}) : cluster(make(seed, options), 2) {
+  explicit Stream(uint64_t seed = 1) : cluster({.seed = seed}, 2) {
     cluster.connect();
     link().on_moment([this](const LinkMoment& moment) { moments.push_back(moment); });
     cluster.process(2).frame_hook = [this](NodeId, const Payload& frame) {
       arrivals.push_back({cluster.simulation.now(), std::stoull(frame.text())});
     };
-  }
-  static SimOptions make(uint64_t seed, const LinkOptions& options) {
-    SimOptions all;
-    all.seed = seed;
-    all.link = options;
-    return all;
   }
   Link& link() { return cluster.simulation.link(NodeId(1), NodeId(2)); }
   void send(uint64_t count) {

@@ -2,6 +2,7 @@
 #include "coterie/tools/sim/link.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 
 #include <gtest/gtest.h>
@@ -19,32 +20,27 @@ struct Arrival {
 // Node 1 sends numbered frames to node 2, one every `every`; returns what arrived, with the time on
 // the way.
 struct Stream {
-  explicit Stream(const LinkOptions& link, uint64_t seed = 1, TurnOptions turn = {})
-      : cluster(
-            [&] {
-              SimOptions options;
-              options.seed = seed;
-              options.link = link;
-              options.turn = turn;
-              return options;
-            }(),
-            2) {
+  explicit Stream(const LinkOptions& link = {}, uint64_t seed = 1)
+      : cluster({.seed = seed, .link = link}, 2) {
     cluster.connect();
     cluster.process(2).frame_hook = [this](NodeId, const Payload& frame) {
-      arrivals.push_back({cluster.simulation.now(), std::stoull(frame.text())});
+      arrivals.push_back({simulation.now(), std::stoull(frame.text())});
     };
   }
+  // REQUIRES: within a turn of node 1
+  void send_one(size_t size_bytes) {
+    std::string text = std::to_string(sent_at.size());
+    text.resize(std::max(size_bytes, text.size()), ' ');
+    sent_at.push_back(simulation.now());
+    cluster.process(1).send(2, text);
+  }
+
   void send(size_t count, Duration every, size_t size_bytes = 10) {
     for (size_t i = 0; i < count; ++i) {
-      cluster.simulation.poke(NodeId(1), [this, size_bytes] {
-        std::string text = std::to_string(sent_at.size());
-        text.resize(std::max(size_bytes, text.size()), ' ');
-        sent_at.push_back(cluster.simulation.now());
-        cluster.process(1).send(2, text);
-      });
-      cluster.simulation.run_for(every);
+      simulation.poke(NodeId(1), [this, size_bytes] { send_one(size_bytes); });
+      simulation.run_for(every);
     }
-    cluster.simulation.run_for(seconds(10));
+    simulation.run_for(seconds(10));
   }
   std::vector<double> milliseconds_taken() const {
     std::vector<double> taken;
@@ -53,30 +49,20 @@ struct Stream {
     }
     return taken;
   }
-  bool in_order() const {
-    return std::is_sorted(arrivals.begin(), arrivals.end(),
-                          [](const Arrival& a, const Arrival& b) { return a.number < b.number; });
-  }
+  bool in_order() const { return std::ranges::is_sorted(arrivals, {}, &Arrival::number); }
 
   TestCluster cluster;
+  Simulation& simulation = cluster.simulation;
   std::vector<Instant> sent_at;
   std::vector<Arrival> arrivals;
 };
 
 double mean(const std::vector<double>& values) {
-  double sum = 0;
-  for (double value : values) sum += value;
-  return sum / static_cast<double>(values.size());
-}
-
-LinkOptions with_delay(Delay delay) {
-  LinkOptions options;
-  options.delay = delay;
-  return options;
+  return std::ranges::fold_left(values, 0.0, std::plus()) / static_cast<double>(values.size());
 }
 
 TEST(Link, HealthyLinksDeliverAllInOrder) {
-  Stream stream(with_delay(Delay::exponential({}, milliseconds(10))));
+  Stream stream({.delay = Delay::exponential({}, milliseconds(10))});
   stream.send(2000, microseconds(500));
   EXPECT_EQ(stream.arrivals.size(), 2000u);
   EXPECT_TRUE(stream.in_order());
@@ -84,20 +70,20 @@ TEST(Link, HealthyLinksDeliverAllInOrder) {
 
 TEST(Link, DelaysFollowTheirDistribution) {
   const Duration apart = milliseconds(500);  // so that none waits for one before it
-  Stream constant(with_delay(Delay::constant(milliseconds(20))));
+  Stream constant({.delay = Delay::constant(milliseconds(20))});
   constant.send(200, apart);
   for (double taken : constant.milliseconds_taken()) EXPECT_NEAR(taken, 20, 0.1);
 
-  Stream uniform(with_delay(Delay::uniform(milliseconds(10), milliseconds(30))));
+  Stream uniform({.delay = Delay::uniform(milliseconds(10), milliseconds(30))});
   uniform.send(2000, apart);
   EXPECT_NEAR(mean(uniform.milliseconds_taken()), 20, 0.6);
   for (double taken : uniform.milliseconds_taken()) EXPECT_TRUE(taken >= 10 && taken < 30.1);
 
-  Stream exponential(with_delay(Delay::exponential(milliseconds(5), milliseconds(20))));
+  Stream exponential({.delay = Delay::exponential(milliseconds(5), milliseconds(20))});
   exponential.send(2000, apart);
   EXPECT_NEAR(mean(exponential.milliseconds_taken()), 25, 2);
 
-  Stream pareto(with_delay(Delay::pareto(milliseconds(10), 2.5, seconds(60))));
+  Stream pareto({.delay = Delay::pareto(milliseconds(10), 2.5, seconds(60))});
   pareto.send(2000, apart);
   const std::vector<double> taken = pareto.milliseconds_taken();
   EXPECT_NEAR(mean(taken), 10 * 2.5 / 1.5, 2);
@@ -106,10 +92,7 @@ TEST(Link, DelaysFollowTheirDistribution) {
 }
 
 TEST(Link, LossAndDuplicationOccurAsOftenAsAsked) {
-  LinkOptions options;
-  options.loss_probability = 0.1;
-  options.duplicate_probability = 0.05;
-  Stream stream(options);
+  Stream stream({.loss_probability = 0.1, .duplicate_probability = 0.05});
   stream.send(10'000, microseconds(100));
   std::map<uint64_t, int> copies;
   for (const Arrival& arrival : stream.arrivals) copies[arrival.number] += 1;
@@ -120,9 +103,7 @@ TEST(Link, LossAndDuplicationOccurAsOftenAsAsked) {
 }
 
 TEST(Link, ReorderedFramesAreOvertakenNotLost) {
-  LinkOptions options;
-  options.reorder_probability = 0.1;
-  Stream stream(options);
+  Stream stream({.reorder_probability = 0.1});
   stream.send(5000, microseconds(100));
   EXPECT_EQ(stream.arrivals.size(), 5000u);
   EXPECT_FALSE(stream.in_order());
@@ -132,23 +113,17 @@ TEST(Link, ReorderedFramesAreOvertakenNotLost) {
 }
 
 TEST(Link, BandwidthBoundsThroughputAndFillsTheQueue) {
-  LinkOptions options;
-  options.bytes_per_second = 1'000'000;
-  options.queue_bytes_max = 100'000;
-  Stream stream(options);
+  Stream stream({.bytes_per_second = 1'000'000, .queue_bytes_max = 100'000});
   uint64_t most = 0;
   for (int i = 0; i < 200; ++i) {
-    stream.cluster.simulation.poke(NodeId(1), [&] {
-      std::string text = std::to_string(stream.sent_at.size());
-      stream.sent_at.push_back(stream.cluster.simulation.now());
-      text.resize(992, ' ');
-      stream.cluster.process(1).send(2, text);
+    stream.simulation.poke(NodeId(1), [&] {
+      stream.send_one(992);
       most = std::max(most, stream.cluster.process(1).world.network().queued_bytes(NodeId(2)));
     });
   }
-  stream.cluster.simulation.run_for(milliseconds(50));
+  stream.simulation.run_for(milliseconds(50));
   EXPECT_NEAR(static_cast<double>(stream.arrivals.size()), 50, 2);
-  stream.cluster.simulation.run_for(seconds(1));
+  stream.simulation.run_for(seconds(1));
   EXPECT_GT(most, 95'000u);
   EXPECT_LE(most, 100'000u);
   EXPECT_GE(stream.arrivals.size(), 99u);
@@ -157,15 +132,13 @@ TEST(Link, BandwidthBoundsThroughputAndFillsTheQueue) {
 }
 
 TEST(Link, ClogsHoldEverythingBack) {
-  Stream stream(LinkOptions{});
-  stream.cluster.simulation.link(NodeId(1), NodeId(2)).clog(seconds(2));
+  Stream stream;
+  stream.simulation.link(NodeId(1), NodeId(2)).clog(seconds(2));
   stream.send(100, milliseconds(10));
   EXPECT_EQ(stream.arrivals.size(), 100u);
   EXPECT_TRUE(stream.in_order());
   EXPECT_GE(stream.arrivals.front().when - stream.sent_at.front(), milliseconds(1900));
-  LinkOptions options;
-  options.clog_mean = seconds(1);
-  Stream spontaneous(options);
+  Stream spontaneous({.clog_mean = seconds(1)});
   spontaneous.send(1000, milliseconds(10));
   const std::vector<double> taken = spontaneous.milliseconds_taken();
   EXPECT_GT(*std::max_element(taken.begin(), taken.end()), 200);
@@ -177,23 +150,15 @@ TEST(Link, ConnectionsBreakInMidFrame) {
   size_t cut = 0;
   size_t partly = 0;
   for (uint64_t seed = 1; seed <= 50; ++seed) {
-    Stream stream(with_delay(Delay::constant(milliseconds(1))), seed);
-    Simulation& simulation = stream.cluster.simulation;
-    simulation.on_trace([&](const TraceEvent& event) {
+    Stream stream({.delay = Delay::constant(milliseconds(1))}, seed);
+    stream.simulation.on_trace([&](const TraceEvent& event) {
       cut += event.kind == TraceKind::lost && event.text == "cut in the middle";
     });
     stream.send(0, {});
-    for (int i = 0; i < 20; ++i) {
-      simulation.poke(NodeId(1), [&] {
-        std::string text = std::to_string(stream.sent_at.size());
-        stream.sent_at.push_back(simulation.now());
-        text.resize(5000, ' ');
-        stream.cluster.process(1).send(2, text);
-      });
-    }
-    simulation.run_for(microseconds(300));
-    simulation.link(NodeId(1), NodeId(2)).break_now();
-    simulation.run_for(seconds(1));
+    for (int i = 0; i < 20; ++i) stream.simulation.poke(NodeId(1), [&] { stream.send_one(5000); });
+    stream.simulation.run_for(microseconds(300));
+    stream.simulation.link(NodeId(1), NodeId(2)).break_now();
+    stream.simulation.run_for(seconds(1));
     ASSERT_TRUE(stream.in_order());
     for (size_t i = 0; i < stream.arrivals.size(); ++i) EXPECT_EQ(stream.arrivals[i].number, i);
     partly += !stream.arrivals.empty() && stream.arrivals.size() < 20;
@@ -209,9 +174,7 @@ TEST(Link, ConnectionsBreakInMidFrame) {
 }
 
 TEST(Link, SpontaneousBreaksHeal) {
-  LinkOptions options;
-  options.break_mean = seconds(1);
-  Stream stream(options);
+  Stream stream({.break_mean = seconds(1)});
   stream.send(2000, milliseconds(10));
   const auto& links = stream.cluster.process(1).links;
   const auto downs = std::count(links.begin(), links.end(), "2 down");
@@ -222,55 +185,48 @@ TEST(Link, SpontaneousBreaksHeal) {
 }
 
 TEST(Link, AShortPartitionDelaysALongOneBreaks) {
-  LinkOptions options;
-  options.silence_timeout = Delay::constant(seconds(1));
-  Stream stream(options);
-  Simulation& simulation = stream.cluster.simulation;
-  simulation.partition({NodeId(1)});
-  simulation.after(milliseconds(500), [&] { simulation.heal(); });
+  Stream stream({.silence_timeout = Delay::constant(seconds(1))});
+  stream.simulation.partition({NodeId(1)});
+  stream.simulation.after(milliseconds(500), [&] { stream.simulation.heal(); });
   stream.send(10, milliseconds(10));
   EXPECT_EQ(stream.arrivals.size(), 10u);
   EXPECT_GE(stream.arrivals.front().when - stream.sent_at.front(), milliseconds(490));
   EXPECT_EQ(stream.cluster.process(1).links, (std::vector<std::string>{"2 up"}));
 
-  simulation.partition({NodeId(1)});
+  stream.simulation.partition({NodeId(1)});
   stream.send(10, milliseconds(10));
   EXPECT_EQ(stream.arrivals.size(), 10u);
-  EXPECT_FALSE(simulation.node(NodeId(1)).connected(NodeId(2)));
+  EXPECT_FALSE(stream.simulation.node(NodeId(1)).connected(NodeId(2)));
   EXPECT_EQ(stream.cluster.process(1).links,
             (std::vector<std::string>{"2 up", "2 down", "2 gone"}));
-  simulation.heal();
+  stream.simulation.heal();
   EXPECT_TRUE(stream.cluster.connect());
   stream.send(10, milliseconds(10));
   EXPECT_EQ(stream.arrivals.size(), 20u) << "what was sent into the partition never arrives";
 }
 
 TEST(Link, OneWayPartitionsBlockOneWay) {
-  Stream stream(LinkOptions{});
-  Simulation& simulation = stream.cluster.simulation;
-  simulation.block(NodeId(1), NodeId(2));
+  Stream stream;
+  stream.simulation.block(NodeId(1), NodeId(2));
   for (int i = 0; i < 20; ++i) {
-    simulation.poke(NodeId(2), [&] { stream.cluster.process(2).send(1, "x"); });
-    simulation.run_for(seconds(1));
+    stream.simulation.poke(NodeId(2), [&] { stream.cluster.process(2).send(1, "x"); });
+    stream.simulation.run_for(seconds(1));
   }
   stream.send(10, milliseconds(10));
   EXPECT_EQ(stream.cluster.process(1).frames, 20u);
   EXPECT_TRUE(stream.arrivals.empty());
-  EXPECT_TRUE(simulation.link(NodeId(1), NodeId(2)).blocked());
-  EXPECT_FALSE(simulation.link(NodeId(2), NodeId(1)).blocked());
+  EXPECT_TRUE(stream.simulation.link(NodeId(1), NodeId(2)).blocked());
+  EXPECT_FALSE(stream.simulation.link(NodeId(2), NodeId(1)).blocked());
 }
 
 TEST(Link, AKilledProcessIsNoticedSoonADeadMachineLater) {
-  LinkOptions options;
-  options.silence_timeout = Delay::constant(seconds(2));
   for (const CrashKind kind : {CrashKind::process, CrashKind::power}) {
-    Stream stream(options);
-    Simulation& simulation = stream.cluster.simulation;
-    simulation.crash(NodeId(1), {.kind = kind});
-    simulation.run_for(milliseconds(100));
+    Stream stream({.silence_timeout = Delay::constant(seconds(2))});
+    stream.simulation.crash(NodeId(1), {.kind = kind});
+    stream.simulation.run_for(milliseconds(100));
     const bool noticed = stream.cluster.process(2).links.size() == 3;
     EXPECT_EQ(noticed, kind == CrashKind::process);
-    simulation.run_for(seconds(3));
+    stream.simulation.run_for(seconds(3));
     const std::vector<std::string>& links = stream.cluster.process(2).links;
     EXPECT_EQ(std::set<std::string>(links.begin(), links.end()),
               (std::set<std::string>{"1 up", "1 down", "1 gone"}));
@@ -278,47 +234,40 @@ TEST(Link, AKilledProcessIsNoticedSoonADeadMachineLater) {
 }
 
 TEST(Link, AMachineThatComesBackEndsItsOldConnections) {
-  LinkOptions options;
-  options.silence_timeout = Delay::constant(seconds(60));
-  Stream stream(options);
-  Simulation& simulation = stream.cluster.simulation;
-  simulation.crash(NodeId(1), {.kind = CrashKind::power});
-  simulation.run_for(seconds(1));
+  Stream stream({.silence_timeout = Delay::constant(seconds(60))});
+  stream.simulation.crash(NodeId(1), {.kind = CrashKind::power});
+  stream.simulation.run_for(seconds(1));
   EXPECT_EQ(stream.cluster.process(2).links, (std::vector<std::string>{"1 up"}));
-  simulation.start(NodeId(1));
+  stream.simulation.start(NodeId(1));
   EXPECT_TRUE(stream.cluster.connect());
-  simulation.run_for(seconds(1));
+  stream.simulation.run_for(seconds(1));
   const std::vector<std::string>& links = stream.cluster.process(2).links;
   EXPECT_EQ(std::multiset<std::string>(links.begin(), links.end()),
             (std::multiset<std::string>{"1 up", "1 gone", "1 down", "1 up"}));
 }
 
 TEST(Link, ADeadNodeConnectsToNobody) {
-  Stream stream(LinkOptions{});
-  Simulation& simulation = stream.cluster.simulation;
-  simulation.crash(NodeId(2));
-  simulation.run_for(seconds(10));  // node 1 tries again and again
-  simulation.crash(NodeId(1));
-  simulation.start(NodeId(2));
-  simulation.run_for(seconds(10));
-  EXPECT_FALSE(simulation.link(NodeId(1), NodeId(2)).connected());
-  simulation.start(NodeId(1));
+  Stream stream;
+  stream.simulation.crash(NodeId(2));
+  stream.simulation.run_for(seconds(10));  // node 1 tries again and again
+  stream.simulation.crash(NodeId(1));
+  stream.simulation.start(NodeId(2));
+  stream.simulation.run_for(seconds(10));
+  EXPECT_FALSE(stream.simulation.link(NodeId(1), NodeId(2)).connected());
+  stream.simulation.start(NodeId(1));
   EXPECT_TRUE(stream.cluster.connect());
-  simulation.run_for(seconds(1));
+  stream.simulation.run_for(seconds(1));
   EXPECT_EQ(stream.cluster.process(2).links, (std::vector<std::string>{"1 up"}));
 }
 
 // A silence is measured from the partition that began it, not from one that has healed.
 TEST(Link, EachPartitionHasItsOwnSilence) {
-  LinkOptions options;
-  options.silence_timeout = Delay::constant(seconds(1));
-  Stream stream(options);
-  Simulation& simulation = stream.cluster.simulation;
+  Stream stream({.silence_timeout = Delay::constant(seconds(1))});
   for (int i = 0; i < 5; ++i) {
-    simulation.partition({NodeId(1)});
-    simulation.run_for(milliseconds(900));
-    simulation.heal();
-    simulation.run_for(milliseconds(50));
+    stream.simulation.partition({NodeId(1)});
+    stream.simulation.run_for(milliseconds(900));
+    stream.simulation.heal();
+    stream.simulation.run_for(milliseconds(50));
   }
   EXPECT_EQ(stream.cluster.process(1).links, (std::vector<std::string>{"2 up"}));
 }
@@ -326,18 +275,15 @@ TEST(Link, EachPartitionHasItsOwnSilence) {
 // No frame of a connection comes after the receiver has heard of its end, whatever the network
 // does.
 TEST(Link, NothingArrivesAfterTheEnd) {
-  LinkOptions options;
-  options.delay = Delay::exponential({}, milliseconds(3));
-  options.reorder_probability = 0.2;
-  options.duplicate_probability = 0.2;
-  options.break_mean = milliseconds(200);
-  Stream stream(options);
-  Simulation& simulation = stream.cluster.simulation;
+  Stream stream({.delay = Delay::exponential({}, milliseconds(3)),
+                 .duplicate_probability = 0.2,
+                 .reorder_probability = 0.2,
+                 .break_mean = milliseconds(200)});
   // Each connection has a number, told by the sender's own events; frames name theirs.
   uint64_t connection = 1;
   uint64_t ended = 0;
   uint64_t received = 0;
-  simulation.on_trace([&](const TraceEvent& event) {
+  stream.simulation.on_trace([&](const TraceEvent& event) {
     if (event.kind == TraceKind::outgoing_up && event.node == NodeId(1)) connection += 1;
   });
   stream.cluster.process(2).frame_hook = [&](NodeId, const Payload& frame) {
@@ -347,25 +293,22 @@ TEST(Link, NothingArrivesAfterTheEnd) {
     ended = static_cast<uint64_t>(std::count(links.begin(), links.end(), "1 gone"));
   };
   for (int i = 0; i < 5000; ++i) {
-    simulation.poke(NodeId(1),
-                    [&] { stream.cluster.process(1).send(2, std::to_string(connection)); });
-    simulation.run_for(milliseconds(1));
+    stream.simulation.poke(NodeId(1),
+                           [&] { stream.cluster.process(1).send(2, std::to_string(connection)); });
+    stream.simulation.run_for(milliseconds(1));
   }
   EXPECT_GT(ended, 5u);
   EXPECT_GT(received, 2000u);
 }
 
 TEST(Link, AStoppedReceiverStopsTheStream) {
-  LinkOptions options;
-  options.window_bytes = 10'000;
-  Stream stream(options);
-  Simulation& simulation = stream.cluster.simulation;
-  simulation.pause(NodeId(2));
+  Stream stream({.window_bytes = 10'000});
+  stream.simulation.pause(NodeId(2));
   stream.send(100, milliseconds(1), 1000);
   EXPECT_GE(stream.cluster.process(1).world.network().queued_bytes(NodeId(2)), 85'000u);
   EXPECT_TRUE(stream.arrivals.empty());
-  simulation.unpause(NodeId(2));
-  simulation.run_for(seconds(1));
+  stream.simulation.unpause(NodeId(2));
+  stream.simulation.run_for(seconds(1));
   EXPECT_EQ(stream.arrivals.size(), 100u);
   EXPECT_TRUE(stream.in_order());
 }

@@ -47,19 +47,20 @@ struct Greeter {
   std::vector<uint64_t> heard;
 };
 
-using TestSimulator = MessageSimulator<Greeter>;
-
 // Node 1 greets node 2.
-void people(TestSimulator& simulator, uint64_t nodes = 2) {
-  for (uint64_t i = 1; i <= nodes; ++i) {
-    simulator.add(NodeId(i), [](NodeId id, Now now) {
-      Greeter greeter;
-      greeter.next = now.monotonic + milliseconds(10);
-      if (id == NodeId(1)) greeter.neighbour = NodeId(2);
-      return greeter;
-    });
+struct TestSimulator : MessageSimulator<Greeter> {
+  explicit TestSimulator(const MessageSimulatorOptions& options = {}, uint64_t nodes = 2)
+      : MessageSimulator(options) {
+    for (uint64_t i = 1; i <= nodes; ++i) {
+      add(NodeId(i), [](NodeId id, Now start) {
+        Greeter greeter;
+        greeter.next = start.monotonic + milliseconds(10);
+        if (id == NodeId(1)) greeter.neighbour = NodeId(2);
+        return greeter;
+      });
+    }
   }
-}
+};
 
 size_t heard(const TestSimulator& simulator, uint64_t node) {
   return simulator.machine(NodeId(node)).heard.size();
@@ -67,7 +68,6 @@ size_t heard(const TestSimulator& simulator, uint64_t node) {
 
 TEST(MessageSimulator, MessagesTakeTheirTimeAndAlarmsComeWhenTheyAreDue) {
   TestSimulator simulator({.path = {.delay = Delay::constant(milliseconds(3))}});
-  people(simulator);
   simulator.run_for(milliseconds(12));
   EXPECT_EQ(simulator.machine(NodeId(1)).ticks, 1u);
   EXPECT_EQ(heard(simulator, 2), 0u);
@@ -77,8 +77,7 @@ TEST(MessageSimulator, MessagesTakeTheirTimeAndAlarmsComeWhenTheyAreDue) {
 }
 
 TEST(MessageSimulator, APathMayDifferFromTheOthersUntilAllAreSetAlike) {
-  TestSimulator simulator({});
-  people(simulator, 3);
+  TestSimulator simulator({}, 3);
   simulator.set_path(NodeId(3), NodeId(2), {.delay = Delay::constant(milliseconds(7))});
   const auto takes = [&](uint64_t from, uint64_t to) {
     const Instant start = simulator.now();
@@ -95,7 +94,6 @@ TEST(MessageSimulator, APathMayDifferFromTheOthersUntilAllAreSetAlike) {
 
 TEST(MessageSimulator, LossAndDuplicationComeAsOftenAsAsked) {
   TestSimulator simulator({.seed = 5, .path = {.loss = 0.2, .duplicate = 0.1}});
-  people(simulator);
   simulator.run_for(seconds(1000));
   EXPECT_NEAR(static_cast<double>(simulator.count(TraceEvent::Kind::lost)), 20'000, 600);
   EXPECT_NEAR(static_cast<double>(simulator.count(TraceEvent::Kind::duplicated)), 10'000, 450);
@@ -105,8 +103,7 @@ TEST(MessageSimulator, LossAndDuplicationComeAsOftenAsAsked) {
 TEST(MessageSimulator, TheSameSeedIsTheSameRunAndAnotherSenderMovesNothing) {
   const auto run = [](uint64_t seed, bool shout) {
     TestSimulator simulator(
-        {.seed = seed, .path = {.delay = Delay::exponential({}, milliseconds(9)), .loss = 0.3}});
-    people(simulator, 3);
+        {.seed = seed, .path = {.delay = Delay::exponential({}, milliseconds(9)), .loss = 0.3}}, 3);
     if (shout) simulator.input(NodeId(3), Greeter::Shout{NodeId(1)});
     simulator.run_for(seconds(10));
     return simulator.machine(NodeId(2)).heard;
@@ -122,7 +119,6 @@ TEST(MessageSimulator, ACutMovesNoOtherMessagesFate) {
     TestSimulator simulator(
         {.path = {
              .delay = Delay::exponential({}, milliseconds(9)), .loss = 0.3, .duplicate = 0.5}});
-    people(simulator);
     if (cut) simulator.block(NodeId(1), NodeId(2));
     simulator.run_for(seconds(1));
     simulator.heal();
@@ -138,8 +134,7 @@ TEST(MessageSimulator, ACutMovesNoOtherMessagesFate) {
 }
 
 TEST(MessageSimulator, ACutStopsWhatIsSentAndNotWhatIsUnderWay) {
-  TestSimulator simulator({.path = {.delay = Delay::constant(milliseconds(5))}});
-  people(simulator, 3);
+  TestSimulator simulator({.path = {.delay = Delay::constant(milliseconds(5))}}, 3);
   simulator.run_for(milliseconds(11));
   simulator.partition({NodeId(1)});
   simulator.input(NodeId(3), Greeter::Shout{NodeId(2)});
@@ -154,7 +149,6 @@ TEST(MessageSimulator, ACutStopsWhatIsSentAndNotWhatIsUnderWay) {
 
 TEST(MessageSimulator, ACrashForgetsAndWhatWasUnderWayToItIsLost) {
   TestSimulator simulator({.path = {.delay = Delay::constant(milliseconds(5))}});
-  people(simulator);
   simulator.run_for(milliseconds(11));
   simulator.crash(NodeId(2));
   simulator.crash(NodeId(2));
@@ -169,8 +163,7 @@ TEST(MessageSimulator, ACrashForgetsAndWhatWasUnderWayToItIsLost) {
 }
 
 TEST(MessageSimulator, ANodeMayStopBetweenTwoMessages) {
-  TestSimulator simulator({});
-  people(simulator, 3);
+  TestSimulator simulator({}, 3);
   simulator.on_event([&](const TraceEvent& event, const Greeter::Greeting*) {
     if (event.kind == TraceEvent::Kind::sent) simulator.crash(event.node);
   });
@@ -181,7 +174,6 @@ TEST(MessageSimulator, ANodeMayStopBetweenTwoMessages) {
 
 TEST(MessageSimulator, APausedNodeFindsItsTimerDueAndThenWhatHasCome) {
   TestSimulator simulator({.path = {.delay = Delay::constant(milliseconds(1))}});
-  people(simulator);
   simulator.pause(NodeId(2));
   simulator.run_for(milliseconds(35));
   EXPECT_EQ(heard(simulator, 2), 0u);
@@ -194,8 +186,7 @@ TEST(MessageSimulator, APausedNodeFindsItsTimerDueAndThenWhatHasCome) {
 }
 
 TEST(MessageSimulator, AlarmsFollowTheNodesOwnClock) {
-  TestSimulator simulator({});
-  people(simulator);
+  TestSimulator simulator;
   simulator.set_drift(NodeId(1), 100'000);  // a tenth too fast
   simulator.run_for(seconds(10));
   EXPECT_NEAR(static_cast<double>(simulator.machine(NodeId(1)).ticks), 1'100, 1);
@@ -203,8 +194,7 @@ TEST(MessageSimulator, AlarmsFollowTheNodesOwnClock) {
 }
 
 TEST(MessageSimulator, RunUntilSaysWhetherItCameToPass) {
-  TestSimulator simulator({});
-  people(simulator);
+  TestSimulator simulator;
   EXPECT_TRUE(simulator.run_until([&] { return heard(simulator, 2) == 3; }, seconds(1)));
   EXPECT_EQ(simulator.now(), Instant{milliseconds(31).ns});
   EXPECT_FALSE(simulator.run_until([&] { return heard(simulator, 1) > 0; }, seconds(1)));

@@ -35,7 +35,6 @@ class SimNode final : public world::World, public world::Network, public LinkEnd
   NodeId id() const { return id_; }
   bool running() const { return process_ != nullptr; }
   uint64_t incarnation() const { return incarnation_; }  // counts starts
-  bool is_paused() const { return paused_; }
   world::Process* process() { return process_.get(); }
   const std::optional<std::string>& stop_reason() const { return stop_reason_; }
   uint64_t turns() const { return turns_; }

@@ -60,14 +60,14 @@ struct LinkOptions {
   // Such a frame takes `reorder_delay` more and is overtaken by others
   double reorder_probability = 0;
   Delay reorder_delay = Delay::exponential({}, milliseconds(5));
-  Delay late;  // on top of `delay`
+  Delay late = {};  // on top of `delay`
   uint64_t loss_seed = 0, duplicate_seed = 0, reorder_seed = 0, late_seed = 0, break_seed = 0;
   uint64_t bytes_per_second = 0;         // 0: no limit
   uint64_t queue_bytes_max = 64u << 20;  // what waits at the sender; above it frames are dropped
   // What the receiver has not yet taken; above it the sender waits
   uint64_t window_bytes = 4u << 20;
-  Duration break_mean;  // mean time between spontaneous breaks; 0: none
-  Duration clog_mean;   // mean time between clogs, in which nothing moves; 0: none
+  Duration break_mean = {};  // mean time between spontaneous breaks; 0: none
+  Duration clog_mean = {};   // mean time between clogs, in which nothing moves; 0: none
   Delay clog_duration = Delay::exponential({}, milliseconds(500));
   // Until an end hears of a closed connection
   Delay notice_delay = Delay::uniform(microseconds(50), milliseconds(2));
@@ -80,10 +80,10 @@ struct LinkOptions {
 
 struct ClockOptions {
   WallTime start{1'700'000'000'000};  // what a right wall clock shows at the start
-  Duration wall_offset_max;           // each wall clock starts that far off at most, either way
+  Duration wall_offset_max = {};      // each wall clock starts that far off at most, either way
   // Each clock runs that much fast or slow at most; both clocks of a node alike
   int64_t drift_ppm_max = 0;
-  Duration step_mean;               // mean time between steps of the wall clock; 0: none
+  Duration step_mean = {};          // mean time between steps of the wall clock; 0: none
   Duration step_max = seconds(10);  // either way
 };
 
@@ -101,10 +101,10 @@ struct TurnOptions {
 
 struct SimOptions {
   uint64_t seed = 1;
-  LinkOptions link;
-  DiskOptions disk;
-  ClockOptions clock;
-  TurnOptions turn;
+  LinkOptions link = {};
+  DiskOptions disk = {};
+  ClockOptions clock = {};
+  TurnOptions turn = {};
   uint32_t log_lines_max = 10'000;
 };
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "coterie/tools/sim/test_process.h"
@@ -220,32 +221,26 @@ TEST(Simulation, ActionsRunInOrderOfTimeThenOfCall) {
 }
 
 TEST(Simulation, BatchesFormWhileANodeWorks) {
-  SimOptions options;
-  options.turn.cost = milliseconds(1);
-  TestCluster cluster(options, 2);
+  TestCluster cluster({.turn = {.cost = milliseconds(1)}}, 2);
   cluster.connect();
   cluster.simulation.run_for(milliseconds(10));
-  const uint64_t before = cluster.process(2).turns;
-  for (int i = 0; i < 100; ++i) {
-    cluster.simulation.after(microseconds(50 * i), [&] { cluster.simulation.poke(NodeId(2)); });
-  }
-  cluster.simulation.run_for(milliseconds(20));
-  const uint64_t turns = cluster.process(2).turns - before;
+  const auto turns_for_pokes = [&] {
+    const uint64_t before = cluster.process(2).turns;
+    for (int i = 0; i < 100; ++i)
+      cluster.simulation.after(microseconds(50 * i), [&] { cluster.simulation.poke(NodeId(2)); });
+    cluster.simulation.run_for(milliseconds(20));
+    return cluster.process(2).turns - before;
+  };
+  const uint64_t turns = turns_for_pokes();
   EXPECT_GE(turns, 4u);  // 5 ms of pokes, a millisecond a turn
   EXPECT_LE(turns, 10u);
+
   cluster.simulation.set_slowness(NodeId(2), 3);
-  const uint64_t then = cluster.process(2).turns;
-  for (int i = 0; i < 100; ++i) {
-    cluster.simulation.after(microseconds(50 * i), [&] { cluster.simulation.poke(NodeId(2)); });
-  }
-  cluster.simulation.run_for(milliseconds(20));
-  EXPECT_LT(cluster.process(2).turns - then, turns);
+  EXPECT_LT(turns_for_pokes(), turns);
 }
 
 TEST(Simulation, ATurnIsBounded) {
-  SimOptions options;
-  options.turn.items_max = 10;
-  TestCluster cluster(options, 1);
+  TestCluster cluster({.turn = {.items_max = 10}}, 1);
   uint64_t in_turn = 0;
   uint64_t most = 0;
   uint64_t total = 0;
@@ -375,9 +370,7 @@ TEST(Simulation, AStalledDiskCompletesWhenItResumes) {
 }
 
 TEST(Simulation, SlowDisksAreSlow) {
-  SimOptions options;
-  options.disk.sync_delay = Delay::constant(milliseconds(200));
-  TestCluster cluster(options, 1);
+  TestCluster cluster({.disk = {.sync_delay = Delay::constant(milliseconds(200))}}, 1);
   Instant done;
   cluster.simulation.poke(NodeId(1), [&] {
     cluster.process(1).world.disk().create("a", 1,
@@ -391,9 +384,7 @@ TEST(Simulation, SlowDisksAreSlow) {
 // A device makes one thing durable at a time: so the next batch forms while the last is being
 // synced.
 TEST(Simulation, SyncsOfOneDiskComeOneAfterTheOther) {
-  SimOptions options;
-  options.disk.sync_delay = Delay::constant(milliseconds(10));
-  TestCluster cluster(options, 1);
+  TestCluster cluster({.disk = {.sync_delay = Delay::constant(milliseconds(10))}}, 1);
   std::vector<Instant> done;
   cluster.simulation.poke(NodeId(1), [&] {
     for (const char* name : {"a", "b", "c"}) {
@@ -421,9 +412,7 @@ TEST(Simulation, CountsWhatHappened) {
 }
 
 TEST(Simulation, LogLinesAreKeptUpToALimit) {
-  SimOptions options;
-  options.log_lines_max = 5;
-  TestCluster cluster(options, 1);
+  TestCluster cluster({.log_lines_max = 5}, 1);
   for (int i = 0; i < 9; ++i) {
     cluster.process(1).world.log(world::LogLevel::warning, "line " + std::to_string(i));
   }
@@ -444,13 +433,8 @@ TEST(Simulation, TracesCanBeRead) {
   cluster.connect();
   cluster.simulation.poke(NodeId(1), [&] { cluster.process(1).send(2, "hello"); });
   cluster.simulation.run_for(milliseconds(100));
-  const auto has = [&](std::string_view part) {
-    return std::any_of(lines.begin(), lines.end(), [&](const std::string& line) {
-      return line.find(part) != std::string::npos;
-    });
-  };
-  EXPECT_TRUE(has("1 > 2 frame_sent #1 13 bytes"));
-  EXPECT_TRUE(has("2 > 1 frame_delivered #1 5 bytes"));
+  EXPECT_THAT(lines, testing::Contains(testing::HasSubstr("1 > 2 frame_sent #1 13 bytes")));
+  EXPECT_THAT(lines, testing::Contains(testing::HasSubstr("2 > 1 frame_delivered #1 5 bytes")));
   EXPECT_EQ(bytes, "hello");
 }
 

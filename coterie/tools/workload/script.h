@@ -27,9 +27,9 @@
 namespace coterie::workload {
 
 struct Step {
-  Duration pause;                  // before it is sent
-  std::optional<Duration> start;   // instead of that: when, since the client began; or at once
-  std::vector<std::string> words;  // the command; never empty
+  Duration pause = {};                 // before it is sent
+  std::optional<Duration> start = {};  // instead of that: when, since the client began; or at once
+  std::vector<std::string> words;      // the command; never empty
   Duration patience;  // after that the client closes its connection: the answer has no value
   // On the connection of the last answer or not at all: when that has ended, the answer is not
   // sent.

@@ -254,12 +254,7 @@ std::vector<NodeId> Plan::founder_ids() const {
 }
 
 PlanOptions sharded_plan_options(uint32_t shards) {
-  PlanOptions options;
-  options.shards = shards;
-  options.nodes = 5;
-  options.clients = 12;
-  options.duration = seconds(3);
-  return options;
+  return {.nodes = 5, .clients = 12, .duration = seconds(3), .shards = shards};
 }
 
 Plan draw_plan(const PlanOptions& options) {

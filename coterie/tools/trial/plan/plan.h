@@ -193,9 +193,9 @@ struct PlanOptions {
   uint32_t clients = 8;
   uint32_t restricted = 0;
   Duration duration = seconds(10);
-  Duration pause_mean;       // zero: drawn
-  bool hostile = true;       // narrow limits now and then
-  std::set<FaultKind> only;  // empty: a random half of all kinds
+  Duration pause_mean = {};       // zero: drawn
+  bool hostile = true;            // narrow limits now and then
+  std::set<FaultKind> only = {};  // empty: a random half of all kinds
   bool faults = true;
   bool quotas = false;           // the commands are generated, and some clients set memory quotas
   bool documents = false;        // the commands are generated, and half of the clients use JSON
@@ -208,7 +208,8 @@ struct PlanOptions {
   bool zones = false;
   bool members = false;  // `nodes` found the cluster, spares join it, and any may be removed
   uint32_t shards = 0;
-  std::optional<ShardClientKind> workload;  // with shards: the kind of all clients; none: a mix
+  std::optional<ShardClientKind> workload =
+      {};  // with shards: the kind of all clients; none: a mix
   bool leases = false;
   bool governor = false;
   bool tiering = false;

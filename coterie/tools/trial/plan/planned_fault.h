@@ -78,11 +78,11 @@ constexpr bool about_a_frame(FaultKind kind) {
 }
 
 struct PlannedFault {
-  Duration at;  // since the clients began
+  Duration at = {};  // since the clients began
   FaultKind kind = FaultKind::crash;
-  NodeId node, peer;  // 0: all
-  uint32_t side = 0;  // bit i: node i + 1
-  Duration length;
+  NodeId node = {}, peer = {};  // 0: all
+  uint32_t side = 0;            // bit i: node i + 1
+  Duration length = {};
   int64_t amount = 0;  // probabilities in 1/1000
   uint64_t frame = 0;  // only where the kind says so
   uint64_t seed = 0;
