@@ -17,16 +17,19 @@ namespace coterie::trial {
 
 FaultInjector::FaultInjector(sim::Simulation& simulation, const Plan& plan,
                              const sim::LinkOptions& links)
-    : simulation_(simulation), plan_(plan), links_(links), nodes_(simulation.nodes()) {}
+    : simulation_(simulation), plan_(plan), links_(links), nodes_(simulation.nodes()) {
+  for (NodeId from : nodes_) {
+    for (NodeId to : nodes_) {
+      if (from != to) pairs_.emplace_back(from, to);
+    }
+  }
+}
 
 void FaultInjector::start() {
-  const uint64_t generation = generation_;
   start_ = simulation_.now();
   for (const PlannedFault& fault : plan_.faults) {
     by_kind_[fault.kind].planned += 1;
-    simulation_.after(fault.at, [this, generation, &fault] {
-      if (generation == generation_) inject(fault);
-    });
+    unless_healed(fault.at, [this, &fault] { inject(fault); });
   }
 }
 
@@ -66,15 +69,19 @@ uint64_t FaultInjector::under_way() const {
   return kinds;
 }
 
-void FaultInjector::undo_later(const PlannedFault& fault, std::function<void()> undo) {
-  simulation_.after(fault.length, [this, generation = generation_, undo = std::move(undo)] {
-    if (generation == generation_) undo();
+void FaultInjector::unless_healed(Duration delay, std::function<void()> action) {
+  simulation_.after(delay, [this, generation = generation_, action = std::move(action)] {
+    if (generation == generation_) action();
   });
 }
 
+void FaultInjector::undo_later(const PlannedFault& fault, std::function<void()> undo) {
+  unless_healed(fault.length, std::move(undo));
+}
+
 void FaultInjector::start_later(NodeId node, Duration delay) {
-  simulation_.after(delay, [this, generation = generation_, node] {
-    if (generation == generation_ && !simulation_.running(node)) simulation_.start(node);
+  unless_healed(delay, [this, node] {
+    if (!simulation_.running(node)) simulation_.start(node);
   });
 }
 
@@ -83,20 +90,16 @@ bool FaultInjector::in_side(NodeId node, uint32_t side) {
 }
 
 bool FaultInjector::whole(NodeId node) const {
-  if (!simulation_.running(node)) return false;
-  const auto* served = static_cast<const ServedNode*>(simulation_.process(node));
-  const node::Replica* replica =
-      served->node() == nullptr ? nullptr : node::inspect(served->node());
-  if (replica == nullptr) return false;
-  const raft::Raft& raft = replica->raft();
-  if (members_ != nullptr ? !members_->has_its_place(node) : !is_full_member(raft, nodes_.size()))
+  const raft::Raft* raft = raft_of(simulation_, node);
+  if (raft == nullptr) return false;
+  if (members_ != nullptr ? !members_->has_its_place(node) : !is_full_member(*raft, nodes_.size()))
     return false;
   // A loss of power could still undo a promotion.
-  if (raft.membership_index() > raft.durable_index()) return false;
+  if (raft->membership_index() > raft->durable_index()) return false;
   const sim::SimDisk& disk = simulation_.disk(node);
   if (!damaged_.contains(node) || !disk.exists(store::state_file)) return true;
   // Until its disk knows that it is healed, a crash makes it damaged again.
-  const auto scan = store::scan_state(disk.content(store::state_file), replica->raft().replica());
+  const auto scan = store::scan_state(disk.content(store::state_file), raft->replica());
   return scan && scan->state && !scan->state->hard_state.damaged;
 }
 
@@ -185,12 +188,10 @@ std::set<NodeId> FaultInjector::heal_majority(bool may_freeze) {
     chosen = std::set<NodeId>(order.begin(), order.begin() + static_cast<ptrdiff_t>(majority));
   }
   heal(chosen);
-  for (NodeId inside : chosen) {
-    for (NodeId outside : nodes_) {
-      if (chosen.contains(outside)) continue;
-      simulation_.block(inside, outside);
-      simulation_.block(outside, inside);
-    }
+  for (const auto& [inside, outside] : pairs_) {
+    if (!chosen.contains(inside) || chosen.contains(outside)) continue;
+    simulation_.block(inside, outside);
+    simulation_.block(outside, inside);
   }
   return chosen;
 }
@@ -206,13 +207,11 @@ void FaultInjector::heal(const std::set<NodeId>& nodes) {
   blocked_.clear();
   lagging_.reset();
   hanging_log_.reset();
-  for (NodeId from : nodes) {
-    for (NodeId to : nodes) {
-      if (from == to) continue;
-      simulation_.link(from, to).set_options(links_);
-      simulation_.link(from, to).forget_fates();
-      simulation_.unblock(from, to);
-    }
+  for (const auto& [from, to] : pairs_) {
+    if (!nodes.contains(from) || !nodes.contains(to)) continue;
+    simulation_.link(from, to).set_options(links_);
+    simulation_.link(from, to).forget_fates();
+    simulation_.unblock(from, to);
   }
   for (NodeId node : nodes) {
     // It would stop by itself, and nobody would be there to start it.

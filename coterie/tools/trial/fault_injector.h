@@ -135,9 +135,7 @@ class FaultInjector {
   bool storm(const PlannedFault& fault);
   void storm_on(const PlannedFault& fault, Random random, Instant end);
   bool crash_in_storm(NodeId node, sim::CrashKind kind, uint64_t seed);
-  void stall_in_storm(NodeId node, Duration length);
-  void decided_in_storm(FaultKind kind, NodeId node, Duration length, int64_t amount,
-                        uint64_t seed);
+  void stall(const PlannedFault& of, NodeId node, Duration length);  // as a decision of that fault
   void look_in_storm();
   std::optional<NodeId> leader() const;
   std::optional<NodeId> leader_for(const PlannedFault& fault) const;
@@ -156,6 +154,7 @@ class FaultInjector {
   bool stopped_for_lost_entry(NodeId node) const;
   bool will_hear_of_failed_sync(NodeId node);
   void let_sync(NodeId node);
+  void unless_healed(Duration delay, std::function<void()> action);  // healing cancels it
   void undo_later(const PlannedFault& fault, std::function<void()> undo);
   void start_later(NodeId node, Duration delay);
   void add_lasting_fault(const PlannedFault& fault);
@@ -176,11 +175,14 @@ class FaultInjector {
   void heard(const sim::LinkMoment& moment);
   void decided(const PlannedFault& of, const PlannedFault& single, std::string about = {});
   void decided_now(const PlannedFault& of, PlannedFault single);
+  void decided_crash(const PlannedFault& of, NodeId node, sim::CrashKind kind, Duration down,
+                     uint64_t seed);
 
   sim::Simulation& simulation_;
   const Plan& plan_;
   sim::LinkOptions links_;
   std::vector<NodeId> nodes_;
+  std::vector<std::pair<NodeId, NodeId>> pairs_;  // from and to, of each link
   const MemberOperator* members_ = nullptr;
   const GroupReplicas* groups_ = nullptr;
   uint64_t injected_ = 0;

@@ -26,37 +26,22 @@ bool FaultInjector::depose(const PlannedFault& fault) {
   const auto leading = leader_for(fault);
   if (!leading || nodes_.size() < 3) return false;
   COTERIE_COVERAGE_MARK("simulated leader cut off");
-  PlannedFault single;
-  single.kind = FaultKind::partition;
-  single.side = side_of(*leading);
-  single.length = fault.length;
-  decided_now(fault, single);
-  block_side(single.side, true);
-  undo_later(single, [this, side = single.side] { block_side(side, false); });
+  const uint32_t side = side_of(*leading);
+  decided_now(fault, {.kind = FaultKind::partition, .side = side, .length = fault.length});
+  block_side(side, true);
+  undo_later(fault, [this, side] { block_side(side, false); });
   if (fault.amount < 0) break_connections(fault, *leading);
   if (fault.amount <= 0) return true;
-  single.kind = FaultKind::stall;
-  single.node = *leading;
-  single.side = 0;
-  single.length = fault.length + milliseconds(fault.amount);
-  decided_now(fault, single);
-  simulation_.stall_disk(*leading);
-  undo_later(single, [this, node = *leading] { simulation_.resume_disk(node); });
+  stall(fault, *leading, fault.length + milliseconds(fault.amount));
   return true;
 }
 
 // What waits on them to be sent is lost.
 void FaultInjector::break_connections(const PlannedFault& fault, NodeId node) {
-  for (NodeId from : nodes_) {
-    for (NodeId to : nodes_) {
-      if (from == to || (from != node && to != node)) continue;
-      PlannedFault single;
-      single.kind = FaultKind::cut_off;
-      single.node = from;
-      single.peer = to;
-      decided_now(fault, single);
-      simulation_.link(from, to).break_now();
-    }
+  for (const auto& [from, to] : pairs_) {
+    if (from != node && to != node) continue;
+    decided_now(fault, {.kind = FaultKind::cut_off, .node = from, .peer = to});
+    simulation_.link(from, to).break_now();
   }
 }
 
@@ -98,13 +83,12 @@ void FaultInjector::look_at_lagging() {
 }
 
 void FaultInjector::end_lag() {
-  PlannedFault single;
-  single.kind = FaultKind::partition;
-  single.at = lagging_->since - start_;
-  single.side = side_of(lagging_->node);
-  single.length = simulation_.now() - lagging_->since;
-  decided(*lagging_->fault, single);
-  block_side(single.side, false);
+  const uint32_t side = side_of(lagging_->node);
+  decided(*lagging_->fault, {.at = lagging_->since - start_,
+                             .kind = FaultKind::partition,
+                             .side = side,
+                             .length = simulation_.now() - lagging_->since});
+  block_side(side, false);
   lagging_.reset();
 }
 
@@ -114,9 +98,7 @@ void FaultInjector::write_in_vain(const PlannedFault& fault, NodeId node) {
   const auto client =
       std::make_shared<SimClient>(simulation_, writer, std::vector{node}, fault.seed);
   writers_.push_back(client);
-  workload::Step write;
-  write.words = {"SET", "written-in-vain", "x"};
-  write.patience = seconds(1);
+  const workload::Step write{.words = {"SET", "written-in-vain", "x"}, .patience = seconds(1)};
   for (int i = 0; i < writes_in_vain; ++i)
     simulation_.after(between_writes * i, [client, write] { client->command(write, [](auto) {}); });
 }
@@ -124,9 +106,8 @@ void FaultInjector::write_in_vain(const PlannedFault& fault, NodeId node) {
 void FaultInjector::hang_log(const PlannedFault& fault, NodeId node) {
   hanging_log_ = HangingLog{&fault, node, simulation_.now(), raft_of(simulation_, node)->commit()};
   simulation_.disk(node).stall(log_files);
-  PlannedFault longer = fault;  // it returns first
-  longer.length = longer.length + seconds(1);
-  undo_later(longer, [this, begun = simulation_.now()] {
+  // It returns first.
+  unless_healed(fault.length + seconds(1), [this, begun = simulation_.now()] {
     if (hanging_log_ && hanging_log_->since == begun) end_hanging_log();
   });
 }
@@ -141,13 +122,11 @@ void FaultInjector::look_at_hanging_log() {
 }
 
 void FaultInjector::end_hanging_log() {
-  PlannedFault single;
-  single.kind = FaultKind::stall;
-  single.at = hanging_log_->since - start_;
-  single.node = hanging_log_->node;
-  single.length = simulation_.now() - hanging_log_->since;
-  single.amount = 1;
-  decided(*hanging_log_->fault, single);
+  decided(*hanging_log_->fault, {.at = hanging_log_->since - start_,
+                                 .kind = FaultKind::stall,
+                                 .node = hanging_log_->node,
+                                 .length = simulation_.now() - hanging_log_->since,
+                                 .amount = 1});
   simulation_.resume_disk(hanging_log_->node);
   hanging_log_.reset();
 }

@@ -55,11 +55,7 @@ void FaultInjector::took_effect(NodeId node, const sim::DiskEffect& effect) {
 bool FaultInjector::crash(NodeId node, sim::CrashKind kind, uint64_t seed, Duration down,
                           sim::Survival survival) {
   if (!may_crash(node)) return false;
-  sim::CrashOptions options;
-  options.kind = kind;
-  options.survival = survival;
-  options.seed = seed + 1;
-  simulation_.crash(node, options);
+  simulation_.crash(node, {.kind = kind, .survival = survival, .seed = seed + 1});
   start_later(node, down);
   return true;
 }
@@ -76,13 +72,7 @@ bool FaultInjector::crash_all(const PlannedFault& fault, sim::CrashKind kind) {
   for (NodeId node : nodes_) {
     const Duration down = milliseconds(random.between(1, std::max<int64_t>(fault.length.ms(), 1)));
     const uint64_t seed = random.below(1'000'000);
-    if (!crash(node, kind, seed, down)) continue;
-    PlannedFault single;
-    single.kind = kind == sim::CrashKind::power ? FaultKind::crash : FaultKind::kill;
-    single.node = node;
-    single.length = down;
-    single.seed = seed;
-    decided_now(fault, single);
+    if (crash(node, kind, seed, down)) decided_crash(fault, node, kind, down, seed);
   }
   return true;
 }
@@ -152,9 +142,7 @@ bool FaultInjector::will_hear_of_failed_sync(NodeId node) {
 void FaultInjector::let_sync(NodeId node) {
   if (will_hear_of_failed_sync(node)) {
     COTERIE_COVERAGE_MARK("trial: a failed sync is told late");
-    simulation_.after(milliseconds(50), [this, generation = generation_, node] {
-      if (generation == generation_) let_sync(node);
-    });
+    unless_healed(milliseconds(50), [this, node] { let_sync(node); });
     return;
   }
   failing_sync_.erase(node);
@@ -194,13 +182,11 @@ bool FaultInjector::inject_disk(const PlannedFault& fault) {
       ++may_stop_[node];
       disk.fail_next(sim::DiskOperation::read);
       // Whoever could not read at its start tries again.
-      simulation_.after(fault.length + milliseconds(200),
-                        [this, generation = generation_, node, &disk] {
-                          if (generation != generation_) return;
-                          disk.fail_next(sim::DiskOperation::read, Fault::io, 0);
-                          if (!simulation_.running(node)) simulation_.start(node);
-                          --may_stop_[node];
-                        });
+      unless_healed(fault.length + milliseconds(200), [this, node, &disk] {
+        disk.fail_next(sim::DiskOperation::read, Fault::io, 0);
+        if (!simulation_.running(node)) simulation_.start(node);
+        --may_stop_[node];
+      });
       return true;
     case FaultKind::full:
       full_.insert(node);
@@ -289,10 +275,7 @@ bool FaultInjector::damage_log(const PlannedFault& fault) {
 }
 
 void FaultInjector::kill_damaged(const PlannedFault& fault) {
-  sim::CrashOptions kill;
-  kill.kind = sim::CrashKind::process;
-  kill.seed = fault.seed + 1;
-  simulation_.crash(fault.node, kill);
+  simulation_.crash(fault.node, {.kind = sim::CrashKind::process, .seed = fault.seed + 1});
   start_later(fault.node, fault.length);
 }
 
@@ -342,9 +325,7 @@ bool FaultInjector::stop(const PlannedFault& fault) {
     if (served == nullptr) return;
     stopping_[node] = simulation_.node(node).incarnation();
     served->shut_down([this, node, length, generation] {
-      sim::CrashOptions end;
-      end.kind = sim::CrashKind::process;
-      simulation_.crash(node, end);
+      simulation_.crash(node, {.kind = sim::CrashKind::process});
       start_later(node, generation == generation_ ? length : milliseconds(1));
     });
   });
@@ -357,12 +338,10 @@ bool FaultInjector::suspend(const PlannedFault& fault) {
   for (NodeId node : nodes_) {
     simulation_.pause(node);
     simulation_.stall_disk(node);
-    simulation_.after(fault.length + milliseconds(random.between(0, apart_ms_max)),
-                      [this, generation = generation_, node] {
-                        if (generation != generation_) return;
-                        simulation_.resume_disk(node);
-                        simulation_.unpause(node);
-                      });
+    unless_healed(fault.length + milliseconds(random.between(0, apart_ms_max)), [this, node] {
+      simulation_.resume_disk(node);
+      simulation_.unpause(node);
+    });
   }
   return true;
 }

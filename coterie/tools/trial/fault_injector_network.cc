@@ -18,10 +18,8 @@ void FaultInjector::block_link(NodeId from, NodeId to, bool block) {
 }
 
 void FaultInjector::block_side(uint32_t side, bool block) {
-  for (NodeId a : nodes_) {
-    for (NodeId b : nodes_) {
-      if (in_side(a, side) != in_side(b, side)) block_link(a, b, block);
-    }
+  for (const auto& [from, to] : pairs_) {
+    if (in_side(from, side) != in_side(to, side)) block_link(from, to, block);
   }
 }
 
@@ -65,11 +63,8 @@ sim::LinkOptions FaultInjector::link_options(NodeId from, NodeId to) const {
 }
 
 void FaultInjector::set_links() {
-  for (NodeId from : nodes_) {
-    for (NodeId to : nodes_) {
-      if (from != to) simulation_.link(from, to).set_options(link_options(from, to));
-    }
-  }
+  for (const auto& [from, to] : pairs_)
+    simulation_.link(from, to).set_options(link_options(from, to));
 }
 
 void FaultInjector::add_lasting_fault(const PlannedFault& fault) {
@@ -107,21 +102,16 @@ bool FaultInjector::inject_network(const PlannedFault& fault) {
       return true;
     case FaultKind::bridge:
       block_for_a_while([this, bridge = fault.node, side = fault.side](bool block) {
-        for (NodeId a : nodes_) {
-          for (NodeId b : nodes_) {
-            if (a != bridge && b != bridge && in_side(a, side) != in_side(b, side))
-              block_link(a, b, block);
-          }
+        for (const auto& [from, to] : pairs_) {
+          if (from != bridge && to != bridge && in_side(from, side) != in_side(to, side))
+            block_link(from, to, block);
         }
       });
       return true;
     case FaultKind::clog:
-      for (NodeId from : nodes_) {
-        for (NodeId to : nodes_) {
-          if (from == to) continue;
-          if (fault.node && (fault.node != from || fault.peer != to)) continue;
+      for (const auto& [from, to] : pairs_) {
+        if (!fault.node || (fault.node == from && fault.peer == to))
           simulation_.link(from, to).clog(fault.length);
-        }
       }
       return true;
     default:
@@ -142,18 +132,11 @@ bool FaultInjector::inject_link(const PlannedFault& fault) {
 
 void FaultInjector::flap(const PlannedFault& fault, bool block, Instant end) {
   block_side(fault.side, block);
-  if (block) {
-    PlannedFault single;
-    single.kind = FaultKind::partition;
-    single.side = fault.side;
-    single.length = milliseconds(std::max<int64_t>(fault.amount, 1));
-    decided_now(fault, single);
-  }
+  const Duration length = milliseconds(std::max<int64_t>(fault.amount, 1));
+  if (block)
+    decided_now(fault, {.kind = FaultKind::partition, .side = fault.side, .length = length});
   if (!block && simulation_.now() >= end) return;
-  simulation_.after(milliseconds(std::max<int64_t>(fault.amount, 1)),
-                    [this, generation = generation_, &fault, block, end] {
-                      if (generation == generation_) flap(fault, !block, end);
-                    });
+  unless_healed(length, [this, &fault, block, end] { flap(fault, !block, end); });
 }
 
 }  // namespace coterie::trial

@@ -1,5 +1,6 @@
 // Records what lasting faults decide by chance, as single faults. See decisions.h.
-#include "coterie/base/assert.h"
+#include <algorithm>
+
 #include "coterie/tools/trial/fault_injector.h"
 #include "coterie/tools/trial/frame_summary.h"
 
@@ -7,63 +8,40 @@ namespace coterie::trial {
 
 namespace {
 
-FaultKind single_kind(sim::FrameFault::Kind kind) {
-  switch (kind) {
-    case sim::FrameFault::Kind::lost:
-      return FaultKind::lose_frame;
-    case sim::FrameFault::Kind::repeated:
-      return FaultKind::repeat_frame;
-    case sim::FrameFault::Kind::overtaken:
-      return FaultKind::hold_frame;
-    case sim::FrameFault::Kind::late:
-      return FaultKind::delay_frame;
-  }
-  COTERIE_ASSERT(false);
-  return FaultKind::lose_frame;
-}
-
-FaultKind lasting_fault_kind(sim::FrameFault::Kind kind) {
-  switch (kind) {
-    case sim::FrameFault::Kind::lost:
-      return FaultKind::lossy;
-    case sim::FrameFault::Kind::repeated:
-      return FaultKind::twice;
-    case sim::FrameFault::Kind::overtaken:
-      return FaultKind::overtake;
-    case sim::FrameFault::Kind::late:
-      return FaultKind::late;
-  }
-  COTERIE_ASSERT(false);
-  return FaultKind::lossy;
-}
+// What happens to a frame, the fault that does it to one frame, and the one that draws it for many.
+struct FrameFaultKinds {
+  sim::FrameFault::Kind fate;
+  FaultKind single, lasting;
+};
+constexpr FrameFaultKinds frame_fault_kinds[] = {
+    {sim::FrameFault::Kind::lost, FaultKind::lose_frame, FaultKind::lossy},
+    {sim::FrameFault::Kind::repeated, FaultKind::repeat_frame, FaultKind::twice},
+    {sim::FrameFault::Kind::overtaken, FaultKind::hold_frame, FaultKind::overtake},
+    {sim::FrameFault::Kind::late, FaultKind::delay_frame, FaultKind::late}};
 
 }  // namespace
 
 sim::FrameFault FaultInjector::fate_of(const PlannedFault& fault) const {
-  sim::FrameFault fate;
-  fate.by = fault.length;
-  fate.tag = static_cast<uint64_t>(&fault - plan_.faults.data());
-  for (const auto kind : {sim::FrameFault::Kind::lost, sim::FrameFault::Kind::repeated,
-                          sim::FrameFault::Kind::overtaken, sim::FrameFault::Kind::late}) {
-    if (single_kind(kind) == fault.kind) fate.kind = kind;
-  }
-  return fate;
+  return {.kind = std::ranges::find(frame_fault_kinds, fault.kind, &FrameFaultKinds::single)->fate,
+          .by = fault.length,
+          .tag = static_cast<uint64_t>(&fault - plan_.faults.data())};
 }
 
 void FaultInjector::record(Decisions& decisions) {
   decisions_ = &decisions;
-  for (NodeId from : nodes_) {
-    for (NodeId to : nodes_) {
-      if (from == to) continue;
-      simulation_.link(from, to).on_moment(
-          [this](const sim::LinkMoment& moment) { heard(moment); });
-    }
-  }
+  for (const auto& [from, to] : pairs_)
+    simulation_.link(from, to).on_moment([this](const sim::LinkMoment& moment) { heard(moment); });
 }
 
 void FaultInjector::decided_now(const PlannedFault& of, PlannedFault single) {
   single.at = simulation_.now() - start_;
   decided(of, single);
+}
+
+void FaultInjector::decided_crash(const PlannedFault& of, NodeId node, sim::CrashKind kind,
+                                  Duration down, uint64_t seed) {
+  const FaultKind single = kind == sim::CrashKind::power ? FaultKind::crash : FaultKind::kill;
+  decided_now(of, {.kind = single, .node = node, .length = down, .seed = seed});
 }
 
 void FaultInjector::decided(const PlannedFault& of, const PlannedFault& single, std::string about) {
@@ -87,9 +65,7 @@ const PlannedFault* FaultInjector::lasting_fault_on(NodeId from, NodeId to, Faul
 
 // Frames are counted from the beginning of the millisecond in which they depart.
 void FaultInjector::heard(const sim::LinkMoment& moment) {
-  PlannedFault single;
-  single.node = moment.from;
-  single.peer = moment.to;
+  PlannedFault single{.node = moment.from, .peer = moment.to};
   if (moment.broken) {
     single.kind = FaultKind::cut_off;
     if (const PlannedFault* fault =
@@ -102,15 +78,12 @@ void FaultInjector::heard(const sim::LinkMoment& moment) {
   if (departed.ms != ms) departed = {ms, moment.departures - 1};
   single.at = milliseconds(ms);
   single.frame = moment.departures - departed.before;
-  const auto tell = [&](const PlannedFault& of, const sim::FrameFault& fate) {
-    single.kind = single_kind(fate.kind);
-    single.length = fate.by;
-    decided(of, single, summarize_frame(*moment.parts).text);
-  };
   for (const sim::FrameFault& fate : moment.drawn) {
-    if (const PlannedFault* of =
-            lasting_fault_on(moment.from, moment.to, lasting_fault_kind(fate.kind), fate.tag))
-      tell(*of, fate);
+    const auto* kinds = std::ranges::find(frame_fault_kinds, fate.kind, &FrameFaultKinds::fate);
+    single.kind = kinds->single;
+    single.length = fate.by;
+    if (const PlannedFault* of = lasting_fault_on(moment.from, moment.to, kinds->lasting, fate.tag))
+      decided(*of, single, summarize_frame(*moment.parts).text);
   }
   for (const sim::FrameFault& fate : moment.given) {
     const PlannedFault& of = plan_.faults[fate.tag];
