@@ -71,11 +71,9 @@ void RaftCluster::start(Node& node) {
   if (!agrees(node.disk.snapshot, node.disk.entries)) node.disk.entries.clear();
   if (options_.watched) expect(invariants_.observe(*node.machine));
   schedule_wake(node);
-  if (options_.hello_interval.ns > 0) {
-    Event& event = schedule(now_ + between(Duration(), options_.hello_interval), Event::Kind::hello,
-                            node.options.node);
-    event.incarnation = node.incarnation;
-  }
+  if (options_.hello_interval.ns > 0)
+    schedule(now_ + between(Duration(), options_.hello_interval), Event::Kind::hello,
+             node.options.node);
 }
 
 void RaftCluster::expect(Result<void> result) {
@@ -105,7 +103,6 @@ void RaftCluster::carry_out(Node& node) {
   for (const SnapshotRead& read : out_.snapshot_reads) {
     Event& event = schedule(now_ + between(options_.sync_min, options_.sync_max),
                             Event::Kind::snapshot_read, node.options.node);
-    event.incarnation = node.incarnation;
     event.read = read;
   }
   for (SnapshotWrite& piece : out_.snapshot_writes) arrive(std::move(piece), node);
@@ -225,9 +222,7 @@ void RaftCluster::submit(Node& node, Write&& write) {
   Duration sync = between(options_.sync_min, options_.sync_max);
   if (options_.hang > 0 && random_.chance(options_.hang)) sync = between(sync, options_.hang_max);
   node.disk_free_at = std::max(node.disk_free_at, now_ + sync);
-  Event& event = schedule(node.disk_free_at, Event::Kind::written, node.options.node);
-  event.incarnation = node.incarnation;
-  event.number = write.number;
+  schedule(node.disk_free_at, Event::Kind::written, node.options.node).number = write.number;
   node.writes.push_back({std::move(write), false});
 }
 
@@ -252,7 +247,6 @@ void RaftCluster::arrive(SnapshotWrite&& piece, Node& node) {
   if (node.arriving.size() < piece.total_bytes) return;
   Event& event = schedule(now_ + between(Duration(), options_.install_max),
                           Event::Kind::snapshot_installed, node.options.node);
-  event.incarnation = node.incarnation;
   event.message.body = SnapshotChunk{piece.point, 0, piece.total_bytes, Payload()};
 }
 
@@ -290,6 +284,7 @@ RaftCluster::Event& RaftCluster::schedule(Instant when, Event::Kind kind, NodeId
   Event& event = events_ahead_[slot];
   event.kind = kind;
   event.node = node;
+  event.incarnation = at(node).incarnation;
   return event;
 }
 
@@ -304,8 +299,7 @@ void RaftCluster::schedule_wake(Node& node) {
   const Instant wanted = std::max(node.machine->next_deadline(), now_);
   if (wanted >= node.wake_at) return;
   node.wake_at = wanted;
-  Event& event = schedule(wanted, Event::Kind::wake, node.options.node);
-  event.incarnation = node.incarnation;
+  schedule(wanted, Event::Kind::wake, node.options.node);
 }
 
 bool RaftCluster::run_event() {

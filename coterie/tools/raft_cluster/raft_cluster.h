@@ -207,7 +207,7 @@ class RaftCluster {
   void check_majority_is_up(const Membership& next);
   bool has_heard_of(const Node& node, NodeId peer) const;
   void schedule_wake(Node& node);
-  // The event to be filled in; valid until the next one is scheduled or taken.
+  // The event to be filled in, for the node's present incarnation. Valid until the next one is scheduled or taken.
   Event& schedule(Instant when, Event::Kind kind, NodeId node);
   const Event& next_event() const { return events_ahead_[kernel_.next().argument]; }
   void take_event(Event& into);

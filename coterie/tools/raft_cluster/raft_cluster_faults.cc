@@ -64,7 +64,6 @@ void RaftCluster::crash(NodeId id) {
       continue;
     Event& event = schedule(now_ + between(options_.delay_min, options_.delay_max),
                             Event::Kind::peer_down, other.options.node);
-    event.incarnation = other.incarnation;
     event.peer = id;
   }
 }
@@ -77,7 +76,6 @@ void RaftCluster::restart(NodeId id) {
     if (!other.machine || other.options.node == id) continue;
     Event& event = schedule(now_ + between(options_.delay_min, options_.delay_max),
                             Event::Kind::peer_up, other.options.node);
-    event.incarnation = other.incarnation;
     event.peer = id;
   }
 }
@@ -141,8 +139,7 @@ void RaftCluster::say_hello(NodeId id) {
       peer_replica(other.options.node, id);
     if (options_.beats && other.options.node != id) beat(id, other.options.node);
   }
-  Event& event = schedule(now_ + options_.hello_interval, Event::Kind::hello, id);
-  event.incarnation = at(id).incarnation;
+  schedule(now_ + options_.hello_interval, Event::Kind::hello, id);
 }
 
 void RaftCluster::beat(NodeId from, NodeId to) {
@@ -264,9 +261,8 @@ bool RaftCluster::can_spare(NodeId spared) const {
     size_t good = 0;
     for (const Member& member : membership.members) {
       const Node& node = at(member.node);
-      const bool damaged = node.machine
-                               ? node.machine->hard_state().damaged || node.disk.hard_state.damaged
-                               : node.disk.hard_state.damaged;
+      const bool damaged =
+          node.disk.hard_state.damaged || (node.machine && node.machine->hard_state().damaged);
       if (member.voter && member.node != spared && node.options.replica == member.replica &&
           !damaged)
         ++good;

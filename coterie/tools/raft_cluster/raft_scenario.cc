@@ -55,50 +55,27 @@ class Scenario {
     }
     if (is("state", 0)) return state();
     if (is("log", 0)) return log();
-    if (!fault() && !request()) say("error: unknown command: " + words_[0]);
+    carry_out_request();
     cluster_->run_until_idle();
   }
 
-  bool request() {
-    if (is("timeout", 1)) {
-      cluster_->tick(node(1));
-    } else if (is("pass", 1)) {
-      cluster_->advance(milliseconds(static_cast<int64_t>(number(1))));
-    } else if (is("transfer", 2)) {
-      cluster_->transfer(node(1), node(2));
-    } else if (is("compact", 2)) {
-      cluster_->compact(node(1), number(2));
-    } else if (is("hello", 2)) {
-      cluster_->peer_replica(node(2), node(1));
-    } else if (is("hello", 1)) {
-      for (NodeId other : cluster_->nodes()) {
-        if (other != node(1)) cluster_->peer_replica(other, node(1));
-      }
-    } else {
-      return false;
+  void carry_out_request() {
+    if (is("crash", 1)) return cluster_->crash(node(1));
+    if (is("restart", 1)) return cluster_->restart(node(1));
+    if (is("wipe", 1)) return cluster_->wipe(node(1));
+    if (is("damage", 2)) return cluster_->damage(node(1), Index(number(2)));
+    if (is("disk", 2)) return cluster_->hold_disk(node(1), words_[2] == "hold");
+    if (is("heal", 0)) return cluster_->heal();
+    if (is("down", 2)) return cluster_->peer_down(node(1), node(2));
+    if (is("timeout", 1)) return cluster_->tick(node(1));
+    if (is("pass", 1)) return cluster_->advance(milliseconds(static_cast<int64_t>(number(1))));
+    if (is("transfer", 2)) return cluster_->transfer(node(1), node(2));
+    if (is("compact", 2)) return cluster_->compact(node(1), number(2));
+    if (is("hello", 2)) return cluster_->peer_replica(node(2), node(1));
+    if (!is("hello", 1)) return say("error: unknown command: " + words_[0]);
+    for (NodeId other : cluster_->nodes()) {
+      if (other != node(1)) cluster_->peer_replica(other, node(1));
     }
-    return true;
-  }
-
-  bool fault() {
-    if (is("crash", 1)) {
-      cluster_->crash(node(1));
-    } else if (is("restart", 1)) {
-      cluster_->restart(node(1));
-    } else if (is("wipe", 1)) {
-      cluster_->wipe(node(1));
-    } else if (is("damage", 2)) {
-      cluster_->damage(node(1), Index(number(2)));
-    } else if (is("disk", 2)) {
-      cluster_->hold_disk(node(1), words_[2] == "hold");
-    } else if (is("heal", 0)) {
-      cluster_->heal();
-    } else if (is("down", 2)) {
-      cluster_->peer_down(node(1), node(2));
-    } else {
-      return false;
-    }
-    return true;
   }
 
   void found() {

@@ -17,8 +17,7 @@ CampaignOptions campaign() {
   CampaignOptions options;
   options.first_seed = 11;
   options.last_seed = 17;
-  options.plan.clients = 4;
-  options.plan.duration = seconds(1);
+  options.plan = {.clients = 4, .duration = seconds(1)};
   return options;
 }
 

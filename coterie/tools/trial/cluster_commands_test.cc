@@ -17,9 +17,10 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
 
-class ThreeNodes : public ServedTest {
+// The test starts them, after it has changed their options.
+class ThreeUnstartedNodes : public ServedTest {
  protected:
-  ThreeNodes() : ServedTest(seconds(5)) {}
+  ThreeUnstartedNodes() : ServedTest(seconds(5)) {}
 
   std::string text_of(const resp::Value& reply) const override {
     std::string text = resp::describe(reply);
@@ -40,8 +41,12 @@ class ThreeNodes : public ServedTest {
   uint64_t leader_at(uint64_t id) { return node(id).leader().value; }
 };
 
+class ThreeNodes : public ThreeUnstartedNodes {
+ protected:
+  void SetUp() override { start(); }
+};
+
 TEST_F(ThreeNodes, EveryNodeCountsASubscriptionOnceItIsConfirmed) {
-  start();
   for (uint64_t count = 1; count <= 6; ++count) {
     Client& asker = connect(count / 2 % 3 + 1);
     call(connect(count % 3 + 1), "SUBSCRIBE room");
@@ -51,7 +56,6 @@ TEST_F(ThreeNodes, EveryNodeCountsASubscriptionOnceItIsConfirmed) {
 }
 
 TEST_F(ThreeNodes, NamesOnSeveralNodesCountOnce) {
-  start();
   for (uint64_t id = 1; id <= 3; ++id)
     call(connect(id),
          fmt::format("SUBSCRIBE c\nSUBSCRIBE c{0}\nPSUBSCRIBE p*\nPSUBSCRIBE p{0}", id));
@@ -62,7 +66,6 @@ TEST_F(ThreeNodes, NamesOnSeveralNodesCountOnce) {
 }
 
 TEST_F(ThreeNodes, ShardChannelsAreApartFromTheOthers) {
-  start();
   Client &sharded = connect(2), &plain = connect(3), &asker = connect(1);
   EXPECT_EQ(call(sharded, "SUBSCRIBE other\nSSUBSCRIBE c"), "[ssubscribe, c, 1]");
   call(plain, "SUBSCRIBE c\nPSUBSCRIBE *");
@@ -77,7 +80,6 @@ TEST_F(ThreeNodes, ShardChannelsAreApartFromTheOthers) {
 }
 
 TEST_F(ThreeNodes, TransactionsCountAllNodesToo) {
-  start();
   call(connect(3), "SUBSCRIBE c");
   Client& client = connect(2);
   EXPECT_EQ(call(client, "MULTI\nPING\nPUBSUB NUMSUB c\nEXEC"), "[PONG, [c, 1]]");
@@ -92,7 +94,6 @@ TEST_F(ThreeNodes, TransactionsCountAllNodesToo) {
 }
 
 TEST_F(ThreeNodes, TheSubscribersOfABusyNodeAreCounted) {
-  start();
   for (uint64_t id : {2, 3}) call(connect(id), fmt::format("SUBSCRIBE c\nPSUBSCRIBE p{}", id));
   Client& client = connect(1);
   simulation.pause(NodeId(3));
@@ -114,14 +115,13 @@ TEST_F(ThreeNodes, TheSubscribersOfABusyNodeAreCounted) {
 constexpr const char* publishing_script = "EVAL \"return redis.call('publish', 'c', 'm')\" 0";
 
 TEST_F(ThreeNodes, AScriptIsToldTheReceiversOfAllNodes) {
-  start();
   call(connect(2), "SUBSCRIBE c");
   call(connect(3), "PSUBSCRIBE *");
   EXPECT_EQ(call(connect(1), publishing_script), "2");
   EXPECT_EQ(call(connect(2), "ONCE me 1 PUBLISH c m"), "2");
 }
 
-TEST_F(ThreeNodes, OlderDataAreServedOnlyOnceAMajorityHasRaisedTheirLevel) {
+TEST_F(ThreeUnstartedNodes, OlderDataAreServedOnlyOnceAMajorityHasRaisedTheirLevel) {
   options.replica.feature_level = 9;
   start();
   call(connect(1), "SET k v");
@@ -139,7 +139,6 @@ TEST_F(ThreeNodes, OlderDataAreServedOnlyOnceAMajorityHasRaisedTheirLevel) {
 }
 
 TEST_F(ThreeNodes, UsersAreKeptApartAlsoUnderANewLeader) {
-  start();
   Client &admin = connect(1), &shop = connect(2), &blog = connect(2);
   for (const char* user : {"shop", "blog"})
     call(admin, fmt::format("ACL SETUSER {0} on >secret +@all ~{0}:* ~feeds:*", user));
@@ -158,7 +157,6 @@ TEST_F(ThreeNodes, UsersAreKeptApartAlsoUnderANewLeader) {
 }
 
 TEST_F(ThreeNodes, ANodeThatHasJustStartedConfirmsOnlyWhatIsCounted) {
-  start();
   call(connect(3), "SUBSCRIBE c\nPSUBSCRIBE *");
   Client& publisher = connect(1);
   restart(3);
@@ -168,7 +166,6 @@ TEST_F(ThreeNodes, ANodeThatHasJustStartedConfirmsOnlyWhatIsCounted) {
 }
 
 TEST_F(ThreeNodes, SubscribersOfANodeThatDiesOrStopsCountNoLonger) {
-  start();
   for (uint64_t id : {2, 3}) call(connect(id), "SUBSCRIBE c");
   simulation.crash(NodeId(3), {.kind = sim::CrashKind::process});
   simulation.run_for(seconds(2));
@@ -179,7 +176,6 @@ TEST_F(ThreeNodes, SubscribersOfANodeThatDiesOrStopsCountNoLonger) {
 }
 
 TEST_F(ThreeNodes, ANodeThatIsCutOffTakesSubscriptionsAndReportsThemInItsNextSession) {
-  start();
   Client& subscriber = connect(3);
   call(subscriber, "SUBSCRIBE c");
   simulation.partition({NodeId(3)});
@@ -196,7 +192,6 @@ TEST_F(ThreeNodes, ANodeThatIsCutOffTakesSubscriptionsAndReportsThemInItsNextSes
 }
 
 TEST_F(ThreeNodes, InvalidationsReachATargetOnAnotherNode) {
-  start();
   Client &target = connect(3), &reader = connect(2), &writer = connect(1);
   const std::string id = call(target, "CLIENT ID");
   call(target, "SUBSCRIBE __redis__:invalidate");
@@ -217,7 +212,6 @@ TEST_F(ThreeNodes, InvalidationsReachATargetOnAnotherNode) {
 }
 
 TEST_F(ThreeNodes, AnInvalidationThatIsNotConfirmedEmptiesTheCacheOrClosesTheReader) {
-  start();
   Client &target = connect(3), &reader = connect(2), &writer = connect(1);
   const std::string redirect = "CLIENT TRACKING ON REDIRECT " + call(target, "HELLO 3\nCLIENT ID");
   call(reader, redirect + "\nMGET a b");
@@ -236,7 +230,6 @@ TEST_F(ThreeNodes, AnInvalidationThatIsNotConfirmedEmptiesTheCacheOrClosesTheRea
 }
 
 TEST_F(ThreeNodes, InfoCountsTheKeysThatThisNodesClientsWaitFor) {
-  start();
   call(connect(2), "XGROUP CREATE s g $ MKSTREAM\nWATCH a b");
   call(connect(2), "WATCH b c");
   for (const char* waits :
@@ -251,7 +244,6 @@ TEST_F(ThreeNodes, InfoCountsTheKeysThatThisNodesClientsWaitFor) {
 }
 
 TEST_F(ThreeNodes, AClientMayLeaveWhileItsQuestionIsOpen) {
-  start();
   Client &leaves = connect(1), &stays = connect(1);
   const std::string id = call(leaves, "CLIENT ID");
   simulation.pause(NodeId(3));
@@ -263,7 +255,6 @@ TEST_F(ThreeNodes, AClientMayLeaveWhileItsQuestionIsOpen) {
 }
 
 TEST_F(ThreeNodes, AQuestionOrAnswerThatIsTooLargeIsAnError) {
-  start();
   const std::string name(node::question_bytes_max, 'c');
   Client& client = connect(1);
   send(client, server::request({"PUBSUB", "CHANNELS", name}));
@@ -277,7 +268,6 @@ TEST_F(ThreeNodes, AQuestionOrAnswerThatIsTooLargeIsAnError) {
 }
 
 TEST_F(ThreeNodes, AListedClientCanBeKilledFromAnyNode) {
-  start();
   Client &asker = connect(1), &second = connect(2), &third = connect(3);
   EXPECT_EQ(call(second, "CLIENT ID"), "2");
   EXPECT_EQ(call(third, "CLIENT ID"), "3");
@@ -293,7 +283,6 @@ TEST_F(ThreeNodes, AListedClientCanBeKilledFromAnyNode) {
 }
 
 TEST_F(ThreeNodes, NoReplyHidesTheClientsOfANodeThatDoesNotAnswer) {
-  start();
   Client &asker = connect(1), &second = connect(2);
   call(asker, "ACL SETUSER ann");
   EXPECT_THAT(call(asker, "MULTI\nCLIENT KILL ID 2\nEXEC"), HasSubstr("send it outside"));
@@ -310,7 +299,6 @@ TEST_F(ThreeNodes, NoReplyHidesTheClientsOfANodeThatDoesNotAnswer) {
 }
 
 TEST_F(ThreeNodes, AKillIsNotDeniedIfItsAnswerIsLost) {
-  start();
   Client &asker = connect(1), &target = connect(2);
   const std::string id = call(target, "CLIENT ID");
   simulation.block(NodeId(2), NodeId(1));
@@ -323,7 +311,6 @@ TEST_F(ThreeNodes, AKillIsNotDeniedIfItsAnswerIsLost) {
 }
 
 TEST_F(ThreeNodes, UnblockAnswersOneOnlyIfTheClientGetsNoElement) {
-  start();
   Client &waiter = connect(2), &pusher = connect(1);
   for (const uint64_t node : {2, 3}) {
     Client& asker = connect(node);
@@ -348,7 +335,6 @@ TEST_F(ThreeNodes, UnblockAnswersOneOnlyIfTheClientGetsNoElement) {
 }
 
 TEST_F(ThreeNodes, NoDeadlineIsLostJustAfterTheClocksAreCorrected) {
-  start();
   Client& client = connect(2);
   for (const uint64_t id : {1, 2, 3}) simulation.step_wall_clock(NodeId(id), seconds(86'400));
   simulation.run_for(seconds(3));
@@ -359,7 +345,6 @@ TEST_F(ThreeNodes, NoDeadlineIsLostJustAfterTheClocksAreCorrected) {
 }
 
 TEST_F(ThreeNodes, WaitCountsOnlyNodesThatHaveWritten) {
-  start();
   Client& client = connect(2);
   EXPECT_EQ(call(client, "SET k 1\nWAIT 2 0"), "2");
   simulation.stall_disk(NodeId(3));
@@ -375,7 +360,6 @@ TEST_F(ThreeNodes, WaitCountsOnlyNodesThatHaveWritten) {
 }
 
 TEST_F(ThreeNodes, WaitCanBeEndedFromAnotherNode) {
-  start();
   Client& client = connect(2);
   for (const auto& [how, reply] : {std::pair("TIMEOUT", "2"), std::pair("ERROR", "UNBLOCKED")}) {
     EXPECT_EQ(call(client, "WAIT 3 0"), "nothing");
@@ -385,7 +369,8 @@ TEST_F(ThreeNodes, WaitCanBeEndedFromAnotherNode) {
   }
 }
 
-class ThreeNodesThatSync : public ThreeNodes, public testing::WithParamInterface<store::FsyncMode> {
+class ThreeNodesThatSync : public ThreeUnstartedNodes,
+                           public testing::WithParamInterface<store::FsyncMode> {
  protected:
   bool survives_loss_of_power(uint64_t id, std::string_view text) {
     simulation.crash(NodeId(id), {.survival = sim::Survival::none});
@@ -409,7 +394,7 @@ INSTANTIATE_TEST_SUITE_P(Modes, ThreeNodesThatSync,
                          testing::Values(store::FsyncMode::always, store::FsyncMode::interval,
                                          store::FsyncMode::never));
 
-TEST_F(ThreeNodes, WrittenIsNotSynced) {
+TEST_F(ThreeUnstartedNodes, WrittenIsNotSynced) {
   options.log.fsync = store::FsyncMode::never;
   start();
   EXPECT_EQ(call(connect(2), "SET k v\nWAIT 2 0\nWAITAOF 0 0 0"), "[0, 0]");
@@ -417,7 +402,6 @@ TEST_F(ThreeNodes, WrittenIsNotSynced) {
 }
 
 TEST_F(ThreeNodes, AFailoverIsAskedOfAnyNodeAndAnnounced) {
-  start();
   Client &events = connect(2), &everything = connect(2), &notified = connect(1),
          &client = connect(2);
   call(events, "SUBSCRIBE +switch-master");
@@ -438,7 +422,6 @@ TEST_F(ThreeNodes, AFailoverIsAskedOfAnyNodeAndAnnounced) {
 }
 
 TEST_F(ThreeNodes, WhoAsksDuringAnElectionGetsItsResult) {
-  start();
   Client& client = connect(2);
   Client& earlier = connect(2);
   call(earlier, "SUBSCRIBE +switch-master");
@@ -456,7 +439,6 @@ TEST_F(ThreeNodes, WhoAsksDuringAnElectionGetsItsResult) {
 }
 
 TEST_F(ThreeNodes, APauseHoldsForANodeThatHasNotHeardOfIt) {
-  start();
   Client &admin = connect(1), &held = connect(2);
   simulation.crash(NodeId(3));
   EXPECT_EQ(call(admin, "CLIENT PAUSE 60000 WRITE"), "OK");
@@ -471,7 +453,7 @@ TEST_F(ThreeNodes, APauseHoldsForANodeThatHasNotHeardOfIt) {
   EXPECT_EQ(next(held), "1");
 }
 
-TEST_F(ThreeNodes, APauseIsRefusedWhileANodeIsOfAnOlderVersion) {
+TEST_F(ThreeUnstartedNodes, APauseIsRefusedWhileANodeIsOfAnOlderVersion) {
   options.replica.feature_level = first_level_of(Feature::cluster_pauses) - 1;
   restart_empty(3);
   elect_first();
@@ -480,7 +462,6 @@ TEST_F(ThreeNodes, APauseIsRefusedWhileANodeIsOfAnOlderVersion) {
 }
 
 TEST_F(ThreeNodes, ANodeThatIsCutOffNamesNoPrimary) {
-  start();
   Client& client = connect(1);
   simulation.partition({NodeId(1)});
   simulation.run_for(seconds(2));
@@ -490,7 +471,7 @@ TEST_F(ThreeNodes, ANodeThatIsCutOffNamesNoPrimary) {
   EXPECT_THAT(call(client, "CLUSTER INFO"), HasSubstr("cluster_state:fail"));
 }
 
-TEST_F(ThreeNodes, ANewClusterHasAllCommandsThoughItsLeaderHasNotHeardAllNodes) {
+TEST_F(ThreeUnstartedNodes, ANewClusterHasAllCommandsThoughItsLeaderHasNotHeardAllNodes) {
   ASSERT_TRUE(simulation.run_until([&] { return replica(1) && replica(2); }, seconds(5)));
   ASSERT_EQ(leader_at(1), 0u);
   crash_all();

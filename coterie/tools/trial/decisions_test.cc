@@ -39,20 +39,13 @@ std::string difference(checker::History a, checker::History b) {
 }
 
 Plan plan_with(FaultKind kind, uint64_t seed) {
-  PlanOptions options;
-  options.seed = seed;
-  options.clients = 6;
-  options.duration = seconds(3);
-  options.only = {kind};
-  Plan plan = draw_plan(options);
+  Plan plan = draw_plan({.seed = seed, .clients = 6, .duration = seconds(3), .only = {kind}});
   if (plan.faults.empty()) {  // it is rare
-    PlannedFault fault;
-    fault.kind = kind;
-    fault.at = milliseconds(1'500);
-    fault.length = milliseconds(400);
-    fault.amount = 100;
-    fault.seed = seed;
-    plan.faults.push_back(fault);
+    plan.faults.push_back({.at = milliseconds(1'500),
+                           .kind = kind,
+                           .length = milliseconds(400),
+                           .amount = 100,
+                           .seed = seed});
   }
   return plan;
 }
@@ -65,8 +58,7 @@ Plan told_singly(const Plan& plan, const Decisions& decisions) {
     if (of != told.faults.end()) told.faults.erase(of);
   }
   for (const Decided& decided : decisions.faults) told.faults.push_back(decided.single);
-  std::stable_sort(told.faults.begin(), told.faults.end(),
-                   [](const PlannedFault& a, const PlannedFault& b) { return a.at < b.at; });
+  std::ranges::stable_sort(told.faults, {}, &PlannedFault::at);
   return told;
 }
 
@@ -124,11 +116,7 @@ Plan by_the_clock(const Plan& plan, const Decisions& decisions) {
 
 TEST(Decisions, ConversationsAtTheirTimesMakeTheSameRun) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
-    PlanOptions options;
-    options.seed = seed;
-    options.duration = seconds(3);
-    options.clients = 16;
-    const Plan plan = draw_plan(options);
+    const Plan plan = draw_plan({.seed = seed, .clients = 16, .duration = seconds(3)});
     const Watched drawn = watch(plan);
     EXPECT_EQ(
         difference(run_trial(by_the_clock(plan, drawn.decisions)).history, drawn.report.history),
@@ -140,12 +128,11 @@ TEST(Decisions, ConversationsAtTheirTimesMakeTheSameRun) {
 // One that is left out moves none of the others: without faults or contention they begin when they
 // did.
 TEST(Decisions, AConversationLeftOutMovesNoOther) {
-  PlanOptions options;
-  options.clients = 4;
-  options.duration = seconds(2);
-  options.faults = options.hostile = false;
-  options.pause_mean = milliseconds(50);
-  const Plan plan = draw_plan(options);
+  const Plan plan = draw_plan({.clients = 4,
+                               .duration = seconds(2),
+                               .pause_mean = milliseconds(50),
+                               .hostile = false,
+                               .faults = false});
   const Watched drawn = watch(plan);
   Plan timed = by_the_clock(plan, drawn.decisions);
   const uint32_t client = plan.clients.begin()->first;

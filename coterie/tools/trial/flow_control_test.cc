@@ -64,10 +64,7 @@ Pipeline draw_pipeline(Random& random, uint64_t number) {
 Plan draw_cluster(uint64_t seed, const std::vector<Pipeline>& pipelines) {
   constexpr uint64_t batch_bytes = 1 << 20, frame_rest_bytes = 64 << 10;
   Random random(mix_seed(seed, 1));
-  PlanOptions options;
-  options.seed = seed;
-  options.faults = false;
-  Plan plan = draw_plan(options);
+  Plan plan = draw_plan({.seed = seed, .faults = false});
   plan.nodes = nodes;
   uint64_t frame_bytes = batch_bytes;
   for (const Pipeline& pipeline : pipelines)

@@ -23,17 +23,13 @@ struct RaftWords {
 
   MessageName operator()(const raft::VoteRequest& request) const {
     const char* kind = request.pre_vote ? "pre-vote request" : "vote request";
-    return {kind,
-            fmt::format("{} t{}, log ends {} t{}{}", kind, term, request.last_index,
-                        request.last_term, request.transfer ? ", by transfer" : ""),
-            false};
+    return {kind, fmt::format("{} t{}, log ends {} t{}{}", kind, term, request.last_index,
+                              request.last_term, request.transfer ? ", by transfer" : "")};
   }
   MessageName operator()(const raft::VoteReply& reply) const {
     const char* kind = reply.pre_vote ? "pre-vote reply" : "vote reply";
-    return {kind,
-            fmt::format("{} {} t{}", reply.pre_vote ? "pre-vote" : "vote",
-                        reply.granted ? "granted" : "refused", term),
-            false};
+    return {kind, fmt::format("{} {} t{}", reply.pre_vote ? "pre-vote" : "vote",
+                              reply.granted ? "granted" : "refused", term)};
   }
   MessageName operator()(const raft::Append& append) const {
     if (entries == 0) {
@@ -46,17 +42,15 @@ struct RaftWords {
     const std::string which = entries == 1
                                   ? fmt::format("{}", first)
                                   : fmt::format("{}..{}", first, append.previous_index + entries);
-    return {"append", fmt::format("append {} t{}, commit {}", which, term, append.commit), false};
+    return {"append", fmt::format("append {} t{}, commit {}", which, term, append.commit)};
   }
   MessageName operator()(const raft::AppendReply& reply) const {
     if (!reply.accepted) {
-      return {"append reply",
-              fmt::format("append refused at {} t{}{}", reply.rejected, term,
-                          reply.damaged ? ", damaged" : ""),
-              false};
+      return {"append reply", fmt::format("append refused at {} t{}{}", reply.rejected, term,
+                                          reply.damaged ? ", damaged" : "")};
     }
     return {"append reply",
-            fmt::format("has {}, durable {} t{}", reply.matched, reply.durable, term), false};
+            fmt::format("has {}, durable {} t{}", reply.matched, reply.durable, term)};
   }
   MessageName operator()(const raft::Heartbeat& heartbeat) const {
     return {"heartbeat", fmt::format("heartbeat t{}, commit {}", term, heartbeat.commit), true};
@@ -67,27 +61,24 @@ struct RaftWords {
   MessageName operator()(const raft::SnapshotChunk& chunk) const {
     return {"snapshot",
             fmt::format("snapshot {}, bytes {}..{} of {}", chunk.point.index, chunk.offset_bytes,
-                        chunk.offset_bytes + chunk.data.size(), chunk.total_bytes),
-            false};
+                        chunk.offset_bytes + chunk.data.size(), chunk.total_bytes)};
   }
   MessageName operator()(const raft::SnapshotReply& reply) const {
     return {"snapshot reply",
             fmt::format("snapshot {} {}", reply.index,
                         reply.installed ? "installed"
                         : reply.refused ? "refused"
-                                        : fmt::format("has {} bytes", reply.next_offset_bytes)),
-            false};
+                                        : fmt::format("has {} bytes", reply.next_offset_bytes))};
   }
   MessageName operator()(const raft::TimeoutNow&) const {
-    return {"stand now", fmt::format("stand for election now t{}", term), false};
+    return {"stand now", fmt::format("stand for election now t{}", term)};
   }
   MessageName operator()(const raft::ReadIndexRequest&) const {
-    return {"read index", "read index?", false};
+    return {"read index", "read index?"};
   }
   MessageName operator()(const raft::ReadIndexReply& reply) const {
     return {"read index reply",
-            reply.granted ? fmt::format("read at {}", reply.index) : std::string("read refused"),
-            false};
+            reply.granted ? fmt::format("read at {}", reply.index) : std::string("read refused")};
   }
 };
 
@@ -96,13 +87,12 @@ struct NodeWords {
     return {"hello", hello.cluster ? "hello" : "hello, in no cluster yet", true};
   }
   MessageName operator()(const node::Forward& forward) const {
-    return {"forward", fmt::format("forward {} bytes of commands", forward.blocks.size()), false};
+    return {"forward", fmt::format("forward {} bytes of commands", forward.blocks.size())};
   }
   MessageName operator()(const node::ForwardRefused& refused) const {
-    return {"forward refused",
-            refused.expected == 0 ? std::string("forward refused: not leading")
-                                  : fmt::format("forward refused: wants {}", refused.expected),
-            false};
+    return {"forward refused", refused.expected == 0
+                                   ? std::string("forward refused: not leading")
+                                   : fmt::format("forward refused: wants {}", refused.expected)};
   }
   MessageName operator()(const node::Question& question) const {
     return {"question", fmt::format("question {}", question.number), question.number == 0};
@@ -112,42 +102,41 @@ struct NodeWords {
   }
   MessageName operator()(const node::LogProgress& progress) const {
     return {"progress",
-            fmt::format("written {}, synced {}", progress.written.value, progress.synced.value),
-            false};
+            fmt::format("written {}, synced {}", progress.written.value, progress.synced.value)};
   }
   MessageName operator()(const node::ProgressWanted& /*wanted*/) const {
-    return {"progress wanted", "progress wanted", false};
+    return {"progress wanted", "progress wanted"};
   }
   MessageName operator()(const node::KeysRead& read) const {
-    return {"keys read", fmt::format("{} keys read", read.uses.size()), false};
+    return {"keys read", fmt::format("{} keys read", read.uses.size())};
   }
   MessageName operator()(const node::Busy& busy) const {
     return {"busy", fmt::format("busy t{}", busy.term), true};
   }
   MessageName operator()(const node::RosterNotice& notice) const {
-    return {"roster", fmt::format("roster {}", notice.roster.version), false};
+    return {"roster", fmt::format("roster {}", notice.roster.version)};
   }
   MessageName operator()(const node::MemberRequest& request) const {
-    return {"member change", fmt::format("change of node {}", request.change.node), false};
+    return {"member change", fmt::format("change of node {}", request.change.node)};
   }
   MessageName operator()(const node::LeaseMessage& lease) const {
     return {"lease", fmt::format("lease t{}", lease.term), true};
   }
   MessageName operator()(const node::RemovalNotice& notice) const {
     const bool is_answer = notice.kind != node::RemovalNotice::Kind::notice;
-    return {"removal notice", is_answer ? "answer to the notice" : "notice of removal", false};
+    return {"removal notice", is_answer ? "answer to the notice" : "notice of removal"};
   }
   MessageName operator()(const node::ValuesWanted& wanted) const {
-    return {"values wanted", fmt::format("wants {} values", wanted.names.size()), false};
+    return {"values wanted", fmt::format("wants {} values", wanted.names.size())};
   }
   MessageName operator()(const node::ValuesSent& sent) const {
-    return {"values", fmt::format("{} values", sent.contents.size()), false};
+    return {"values", fmt::format("{} values", sent.contents.size())};
   }
   MessageName operator()(const node::WitnessRules&) const {
-    return {"rules", "users and settings", false};
+    return {"rules", "users and settings"};
   }
   MessageName operator()(const node::MemberReply& reply) const {
-    return {"member change reply", fmt::format("roster is {}", reply.version), false};
+    return {"member change reply", fmt::format("roster is {}", reply.version)};
   }
 };
 
@@ -157,7 +146,7 @@ MessageName summarize_bundle(const std::vector<std::vector<Payload>>& frames) {
   for (size_t i = 1; i < frames.size(); ++i) {
     const MessageName one = summarize_frame(frames[i]);
     if (one.routine) continue;
-    all = all.routine ? one : MessageName{all.kind, all.text + "; " + one.text, false};
+    all = all.routine ? one : MessageName{all.kind, all.text + "; " + one.text};
   }
   return all;
 }
@@ -166,7 +155,7 @@ MessageName summarize_enveloped(const node::Envelope& envelope, const std::vecto
   if (envelope.kind == node::EnvelopeKind::of_node_heartbeat) return {"beat", "beat", true};
   MessageName name = envelope.kind == node::EnvelopeKind::of_replica
                          ? summarize_frame(rest)
-                         : MessageName{"group message", "message", false};
+                         : MessageName{"group message", "message"};
   name.text = fmt::format("group {}: {}", envelope.group, name.text);
   return name;
 }
@@ -180,7 +169,7 @@ MessageName summarize_message(const raft::Message& message) {
 }
 
 MessageName summarize_frame(const std::vector<Payload>& parts) {
-  if (parts.empty()) return {"unreadable", "a frame that cannot be read", false};
+  if (parts.empty()) return {"unreadable", "a frame that cannot be read"};
   if (node::is_about_a_path(parts[0])) return {"path", "ping or detour", true};
   if (const auto frames = frames_in(parts); frames.size() > 1) return summarize_bundle(frames);
   Payload head = parts[0];
@@ -188,7 +177,7 @@ MessageName summarize_frame(const std::vector<Payload>& parts) {
     return summarize_enveloped(*envelope, {parts.begin() + 1, parts.end()});
   // The head alone is a frame too; the records of an append are parts of their own.
   const auto message = node::decode_frame(parts[0]);
-  if (!message) return {"unreadable", "a frame that cannot be read", false};
+  if (!message) return {"unreadable", "a frame that cannot be read"};
   if (const auto* own = std::get_if<node::NodeMessage>(&*message))
     return std::visit(NodeWords{}, *own);
   const auto& raft = std::get<raft::Message>(*message);

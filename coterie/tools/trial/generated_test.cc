@@ -36,13 +36,12 @@ TEST(GeneratedCommands, EveryDataCommandSucceedsAndIsJudged) {
   expected_unjudged.insert(never_succeed.begin(), never_succeed.end());
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     if (unexecuted.empty() && failing == never_succeed && unjudged == expected_unjudged) return;
-    PlanOptions options;
-    options.seed = seed;
-    options.nodes = 1;
-    options.duration = seconds(4);
-    options.pause_mean = milliseconds(5);
-    options.faults = options.hostile = false;
-    const Plan plan = draw_plan(options);
+    const Plan plan = draw_plan({.seed = seed,
+                                 .nodes = 1,
+                                 .duration = seconds(4),
+                                 .pause_mean = milliseconds(5),
+                                 .hostile = false,
+                                 .faults = false});
     if (!has_generated_clients(plan)) continue;
     const TrialReport report = run_trial(plan);
     ASSERT_TRUE(report.passed()) << "seed " << seed << ": " << report.reason;
@@ -66,12 +65,8 @@ TEST(GeneratedCommands, EveryJsonCommandSucceedsAndIsJudged) {
   }
   ASSERT_GT(unjudged.size(), 20u);
   for (uint64_t seed = 1; seed <= 3; ++seed) {
-    PlanOptions options;
-    options.seed = seed;
-    options.duration = seconds(3);
-    options.pause_mean = milliseconds(5);
-    options.documents = true;
-    const TrialReport report = run_trial(draw_plan(options));
+    const TrialReport report = run_trial(draw_plan(
+        {.seed = seed, .duration = seconds(3), .pause_mean = milliseconds(5), .documents = true}));
     ASSERT_TRUE(report.passed()) << "seed " << seed << ": " << report.reason;
     for (const auto& [name, count] : report.commands) {
       if (count.judged * 10 > count.succeeded * 9) unjudged.erase(name);

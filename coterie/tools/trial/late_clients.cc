@@ -58,9 +58,7 @@ auto LateClients::ask_until_served(const Nodes& healed) -> Obstacle {
 
 auto LateClients::await_timeout(const Nodes& healed) -> Obstacle {
   constexpr Duration most = milliseconds(1'500);
-  workload::Step wait;
-  wait.words = {"BLPOP", "nobody-pushes", "0.05"};
-  wait.patience = most;
+  const workload::Step wait{.words = {"BLPOP", "nobody-pushes", "0.05"}, .patience = most};
   waiter_ = setting_.connect(probing, healed, setting_.plan.seed);
   const auto has_committed_all = [this](NodeId node) {
     const raft::Raft* raft = raft_of(setting_.simulation, node);

@@ -217,9 +217,7 @@ bool LongWorkChecks::stop_asking() {
 
 void LongWorkChecks::ask(SimClient& client, std::vector<std::string> words,
                          std::function<void()> then) {
-  workload::Step step;
-  step.words = std::move(words);
-  step.patience = answer_time * 2;
+  const workload::Step step{.words = std::move(words), .patience = answer_time * 2};
   ++under_way_;
   client.command(step, [this, &client, then = std::move(then)](const workload::Answer& answer) {
     --under_way_;

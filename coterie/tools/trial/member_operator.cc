@@ -2,6 +2,7 @@
 #include "coterie/tools/trial/member_operator.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include <fmt/format.h>
 
@@ -182,10 +183,8 @@ void MemberOperator::move(const std::map<NodeId, std::string>& addresses) {
 
 std::vector<NodeId> MemberOperator::members() const {
   if (committed_.members.empty()) return {known_to_clients_.begin(), known_to_clients_.end()};
-  std::vector<NodeId> nodes;
-  nodes.reserve(committed_.members.size());
-  for (const raft::Member& member : committed_.members) nodes.push_back(member.node);
-  return nodes;
+  return committed_.members | std::views::transform(&raft::Member::node) |
+         std::ranges::to<std::vector>();
 }
 
 std::vector<NodeId> MemberOperator::voters() const {

@@ -13,11 +13,7 @@ namespace coterie::trial {
 namespace {
 
 PlanOptions options_of(uint64_t seed, uint32_t nodes = 3) {
-  PlanOptions options;
-  options.seed = seed;
-  options.nodes = nodes;
-  options.clients = 16;
-  return options;
+  return {.seed = seed, .nodes = nodes, .clients = 16};
 }
 
 TEST(Plan, IsAFunctionOfItsSeed) {
@@ -90,16 +86,14 @@ TEST(Scenario, IsReadAsItWasWritten) {
     scenario.plan.clients[3].conversations_max = 9;
     scenario.plan.clients[4].held = {{7, {microseconds(1'203'417), NodeId(2)}},
                                      {9, {nanoseconds(1'300'000'001), {}}}};
-    PlannedFault single;
-    single.kind = static_cast<FaultKind>(fault_kinds + seed % 5);
-    single.at = nanoseconds(9'900'000'010);
-    single.node = NodeId(1);
-    single.peer = NodeId(3);
-    single.frame = about_a_frame(single.kind) ? seed : 0;
-    single.length = nanoseconds(35'120'000);
-    scenario.plan.faults.push_back(single);
-    std::stable_sort(scenario.plan.faults.begin(), scenario.plan.faults.end(),
-                     [](const PlannedFault& a, const PlannedFault& b) { return a.at < b.at; });
+    const auto kind = static_cast<FaultKind>(fault_kinds + seed % 5);
+    scenario.plan.faults.push_back({.at = nanoseconds(9'900'000'010),
+                                    .kind = kind,
+                                    .node = NodeId(1),
+                                    .peer = NodeId(3),
+                                    .length = nanoseconds(35'120'000),
+                                    .frame = about_a_frame(kind) ? seed : 0});
+    std::ranges::stable_sort(scenario.plan.faults, {}, &PlannedFault::at);
     const std::string text = write_scenario(scenario);
     const auto read = read_scenario(text);
     ASSERT_TRUE(read) << read.error().message;
@@ -120,16 +114,13 @@ TEST(Scenario, LeavesOutWhatDoesNotCount) {
 TEST(Scenario, IsAStoryInTheOrderOfTime) {
   Scenario scenario;
   scenario.plan.clients[0].held[7] = {microseconds(1'203'500), NodeId(2)};
-  PlannedFault lost;
-  lost.kind = FaultKind::lose_frame;
-  lost.at = milliseconds(1'203);
-  lost.node = NodeId(1);
-  lost.peer = NodeId(2);
-  lost.frame = 3;
-  PlannedFault crash;
-  crash.at = milliseconds(1'204);
-  crash.node = NodeId(3);
-  crash.length = milliseconds(20);
+  const PlannedFault lost{.at = milliseconds(1'203),
+                          .kind = FaultKind::lose_frame,
+                          .node = NodeId(1),
+                          .peer = NodeId(2),
+                          .frame = 3};
+  const PlannedFault crash{
+      .at = milliseconds(1'204), .node = NodeId(3), .length = milliseconds(20)};
   scenario.plan.faults = {lost, crash};
   Decisions decisions;
   decisions.faults = {{lost, lost, "append 3..5 t2"}};

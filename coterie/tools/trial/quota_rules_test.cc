@@ -9,11 +9,8 @@ namespace {
 TEST(QuotaTrials, PassAndRefuseSomeWrites) {
   uint64_t refused = 0;
   for (uint64_t seed = 1; seed <= 6; ++seed) {
-    PlanOptions options;
-    options.seed = seed;
-    options.duration = seconds(3);
-    options.quotas = true;
-    const TrialReport report = run_trial(draw_plan(options));
+    const TrialReport report =
+        run_trial(draw_plan({.seed = seed, .duration = seconds(3), .quotas = true}));
     EXPECT_TRUE(report.passed()) << "seed " << seed << ": " << report.reason;
     if (report.commands.contains("set")) refused += report.commands.at("set").over_quota;
   }

@@ -27,8 +27,8 @@ void send(TestCluster& cluster, std::string text) {
 }
 
 bool has_mark(const picture::Run& run, uint32_t node, Mark::Kind kind) {
-  return std::any_of(run.marks.begin(), run.marks.end(),
-                     [&](const Mark& mark) { return mark.node == node && mark.kind == kind; });
+  return std::ranges::any_of(
+      run.marks, [&](const Mark& mark) { return mark.node == node && mark.kind == kind; });
 }
 
 TEST(Recording, TellsWhenAMessageWasSentAndTaken) {
@@ -53,14 +53,10 @@ TEST(Recording, TellsLossesAndCopies) {
   TestCluster cluster({}, 2);
   ASSERT_TRUE(cluster.connect());
   Recording recording(cluster.simulation);
-  sim::LinkOptions links;
-  links.loss_probability = 1;
-  cluster.simulation.set_links(links);
+  cluster.simulation.set_links({.loss_probability = 1});
   send(cluster, "lost");
   cluster.simulation.run_for(milliseconds(10));
-  links.loss_probability = 0;
-  links.duplicate_probability = 1;
-  cluster.simulation.set_links(links);
+  cluster.simulation.set_links({.duplicate_probability = 1});
   send(cluster, "twice");
   cluster.simulation.run_for(milliseconds(100));
   const picture::Run run = ended(recording);
@@ -191,8 +187,8 @@ TEST(Recording, ReadsTheClocks) {
   const picture::Run run = ended(recording);
   ASSERT_GE(run.clocks.size(), 4u);
   EXPECT_EQ(run.clocks[0].offset_ns, 0);
-  const auto step = std::find_if(run.clocks.begin(), run.clocks.end(),
-                                 [](const auto& reading) { return reading.step; });
+  const auto step =
+      std::ranges::find_if(run.clocks, [](const auto& reading) { return reading.step; });
   ASSERT_NE(step, run.clocks.end());
   EXPECT_EQ(step->at_ns, seconds(1).ns);
   EXPECT_EQ(step->offset_ns, milliseconds(500).ns);
@@ -270,9 +266,7 @@ TEST(Recording, KeepsOnlyItsPartOfTheRun) {
 }
 
 TEST(Recording, TakesTheLog) {
-  sim::SimOptions world;
-  world.log_lines_max = 2;
-  TestCluster cluster(world, 1);
+  TestCluster cluster({.log_lines_max = 2}, 1);
   Recording recording(cluster.simulation);
   for (const char* line : {"one", "two"}) cluster.process(1).world.log(world::LogLevel::info, line);
   cluster.process(1).world.log(world::LogLevel::warning, "three");
@@ -310,8 +304,7 @@ TEST(Recording, OfRealNodesShowsALeaderAndItsAppends) {
     if (standing.role == Standing::Role::leader) led.push_back(standing.node);
   }
   ASSERT_EQ(led.size(), 1u);
-  const auto append = std::find_if(run.messages.begin(), run.messages.end(),
-                                   [](const Message& one) { return one.kind == "append"; });
+  const auto append = std::ranges::find(run.messages, "append", &Message::kind);
   ASSERT_NE(append, run.messages.end());
   EXPECT_EQ(append->from, led[0]);
   EXPECT_FALSE(run.commits.empty());

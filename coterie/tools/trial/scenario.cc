@@ -2,6 +2,7 @@
 #include "coterie/tools/trial/scenario.h"
 
 #include <algorithm>
+#include <ranges>
 #include <vector>
 
 #include <fmt/format.h>
@@ -60,12 +61,8 @@ std::vector<std::string> timed_lines(const Plan& plan) {
     for (const auto& [conversation, held] : client.held)
       timed.emplace_back(held.at, held_line(number, conversation, held));
   }
-  std::stable_sort(timed.begin(), timed.end(),
-                   [](const auto& a, const auto& b) { return a.first < b.first; });
-  std::vector<std::string> lines;
-  lines.reserve(timed.size());
-  for (auto& [at, line] : timed) lines.push_back(std::move(line));
-  return lines;
+  std::ranges::stable_sort(timed, {}, &std::pair<Duration, std::string>::first);
+  return timed | std::views::values | std::ranges::to<std::vector>();
 }
 
 }  // namespace

@@ -212,8 +212,7 @@ class Reader {
       }
       client->second.held = std::move(held);
     }
-    std::stable_sort(scenario.plan.faults.begin(), scenario.plan.faults.end(),
-                     [](const PlannedFault& a, const PlannedFault& b) { return a.at < b.at; });
+    std::ranges::stable_sort(scenario.plan.faults, {}, &PlannedFault::at);
     return std::move(scenario);
   }
 
@@ -344,8 +343,7 @@ class Reader {
 
   Result<void> setting() {
     const std::string_view name = words_[0];
-    const auto setting = std::find_if(scenario_settings().begin(), scenario_settings().end(),
-                                      [&](const Setting& one) { return one.name == name; });
+    const auto setting = std::ranges::find(scenario_settings(), name, &Setting::name);
     if (setting == scenario_settings().end()) {
       std::vector<std::string> names{"client", "knob"};
       for (const Setting& one : scenario_settings()) names.emplace_back(one.name);

@@ -38,8 +38,7 @@ bool without_last_node(PlannedFault& fault, uint32_t nodes) {
 }  // namespace
 
 void put_in_order(Plan& plan) {
-  std::stable_sort(plan.faults.begin(), plan.faults.end(),
-                   [](const PlannedFault& a, const PlannedFault& b) { return a.at < b.at; });
+  std::ranges::stable_sort(plan.faults, {}, &PlannedFault::at);
   for (auto& [number, client] : plan.clients) {
     Duration last;
     for (auto& [conversation, held] : client.held) last = held.at = std::max(held.at, last);
@@ -67,11 +66,23 @@ Shrunk Shrinker::run() {
   return std::move(best_);
 }
 
+template <class Item>
+bool Shrinker::fewer(std::vector<Item> Plan::*items) {
+  const size_t before = (best_.plan.*items).size();
+  take_away(best_.plan.*items, [&](const std::vector<Item>& rest) {
+    Plan plan = best_.plan;
+    plan.*items = rest;
+    return plan;
+  });
+  return (best_.plan.*items).size() < before;
+}
+
 bool Shrinker::less() {
   if (stopped_) return false;
   bool smaller = shorter();
-  smaller |= fewer_faults();
-  smaller |= fewer_changes();
+  smaller |= fewer(&Plan::faults);
+  smaller |= fewer(&Plan::changes);
+  smaller |= fewer(&Plan::shard_changes);
   smaller |= fewer_clients();
   smaller |= fewer_conversations();
   smaller |= fewer_nodes();
@@ -124,31 +135,6 @@ bool Shrinker::shorter() {
   return any;
 }
 
-bool Shrinker::fewer_faults() {
-  const size_t before = best_.plan.faults.size();
-  take_away(best_.plan.faults, [&](const std::vector<PlannedFault>& rest) {
-    Plan plan = best_.plan;
-    plan.faults = rest;
-    return plan;
-  });
-  return best_.plan.faults.size() < before;
-}
-
-bool Shrinker::fewer_changes() {
-  const size_t before = best_.plan.changes.size() + best_.plan.shard_changes.size();
-  take_away(best_.plan.changes, [&](const std::vector<PlannedChange>& rest) {
-    Plan plan = best_.plan;
-    plan.changes = rest;
-    return plan;
-  });
-  take_away(best_.plan.shard_changes, [&](const std::vector<PlannedShardChange>& rest) {
-    Plan plan = best_.plan;
-    plan.shard_changes = rest;
-    return plan;
-  });
-  return best_.plan.changes.size() + best_.plan.shard_changes.size() < before;
-}
-
 bool Shrinker::fewer_clients() {
   const size_t before = best_.plan.clients.size();
   std::vector<std::pair<uint32_t, PlannedClient>> clients(best_.plan.clients.begin(),
@@ -170,8 +156,7 @@ bool Shrinker::fewer_conversations() {
   const auto time_of = [plan = best_.plan](const auto& one) {
     return plan.clients.at(one.first).held.at(one.second).at;
   };
-  std::stable_sort(all.begin(), all.end(),
-                   [&](const auto& a, const auto& b) { return time_of(a) < time_of(b); });
+  std::ranges::stable_sort(all, {}, time_of);
   const auto left = take_away(all, [&](const auto& rest) {
     const std::set<std::pair<uint32_t, uint64_t>> held(rest.begin(), rest.end());
     Plan plan = best_.plan;
@@ -212,32 +197,24 @@ bool Shrinker::fewer_nodes() {
 }
 
 bool Shrinker::plainer() {
-  bool any = try_with([](Plan& plan) { plan.value_bytes = 0; });
-  any |= try_with([](Plan& plan) { plan.restricted = 0; });
-  any |= try_with([](Plan& plan) { plan.eventual = 0; });
-  any |= try_with([](Plan& plan) { plan.recipes = 0; });
-  any |= try_with([](Plan& plan) { plan.feeds = 0; });
-  any |= try_with([](Plan& plan) { plan.early = false; });
-  any |= try_with([](Plan& plan) { plan.encryption = false; });
-  any |= try_with([](Plan& plan) { plan.zones = false; });
-  any |= try_with([](Plan& plan) { plan.leases = false; });
-  any |= try_with([](Plan& plan) { plan.governor = false; });
-  any |= try_with([](Plan& plan) { plan.witness = false; });
-  any |= try_with([](Plan& plan) { plan.reuse = false; });
-  any |= try_with([](Plan& plan) { plan.value_damage = false; });
-  any |= try_with([](Plan& plan) { plan.tiny_blocks = false; });
+  bool any = false;
+  const auto try_without = [&](auto Plan::*feature) {
+    any |= try_with([feature](Plan& plan) { plan.*feature = {}; });
+  };
+  for (const auto count :
+       {&Plan::value_bytes, &Plan::restricted, &Plan::eventual, &Plan::recipes, &Plan::feeds})
+    try_without(count);
+  for (const auto feature :
+       {&Plan::early, &Plan::encryption, &Plan::zones, &Plan::leases, &Plan::governor,
+        &Plan::witness, &Plan::reuse, &Plan::value_damage, &Plan::tiny_blocks})
+    try_without(feature);
   any |= try_with([](Plan& plan) { plan.tiering = plan.value_damage = false; });
-  any |= try_with([](Plan& plan) { plan.readers = false; });
-  any |= try_with([](Plan& plan) { plan.logins = false; });
-  any |= try_with([](Plan& plan) { plan.replays = false; });
-  any |= try_with([](Plan& plan) { plan.many_names = false; });
-  any |= try_with([](Plan& plan) { plan.ambushes = false; });
-  for (bool Plan::*feature :
-       {&Plan::self_repair, &Plan::copy_starts, &Plan::backups, &Plan::chores, &Plan::erasures,
+  for (const auto feature :
+       {&Plan::readers, &Plan::logins, &Plan::replays, &Plan::many_names, &Plan::ambushes,
+        &Plan::self_repair, &Plan::copy_starts, &Plan::backups, &Plan::chores, &Plan::erasures,
         &Plan::imports, &Plan::absence, &Plan::recovery, &Plan::clock_error, &Plan::kills,
-        &Plan::shapes, &Plan::faulty_minority})
-    any |= try_with([feature](Plan& plan) { plan.*feature = false; });
-  any |= try_with([](Plan& plan) { plan.freeze = false; });
+        &Plan::shapes, &Plan::faulty_minority, &Plan::freeze})
+    try_without(feature);
   any |= try_with([](Plan& plan) { plan.frozen_ms = 0; });
   any |= try_with([](Plan& plan) { plan.pause_us = Plan().pause_us; });
   any |= try_with([](Plan& plan) {

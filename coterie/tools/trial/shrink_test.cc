@@ -9,27 +9,17 @@ namespace coterie::trial {
 namespace {
 
 Plan large_plan() {
-  PlanOptions options;
-  options.seed = 3;
-  options.nodes = 5;
-  options.clients = 16;
-  options.duration = seconds(10);
-  Plan plan = draw_plan(options);
-  PlannedFault crash;
-  crash.kind = FaultKind::crash;
-  crash.node = NodeId(2);
-  crash.at = milliseconds(1'500);
-  crash.length = milliseconds(900);
-  PlannedFault cut;
-  cut.kind = FaultKind::one_way;
-  cut.node = NodeId(1);
-  cut.peer = NodeId(3);
-  cut.at = milliseconds(1'700);
-  cut.length = milliseconds(640);
-  plan.faults.push_back(crash);
-  plan.faults.push_back(cut);
-  std::stable_sort(plan.faults.begin(), plan.faults.end(),
-                   [](const PlannedFault& a, const PlannedFault& b) { return a.at < b.at; });
+  Plan plan = draw_plan({.seed = 3, .nodes = 5, .clients = 16, .duration = seconds(10)});
+  plan.faults.push_back({.at = milliseconds(1'500),
+                         .kind = FaultKind::crash,
+                         .node = NodeId(2),
+                         .length = milliseconds(900)});
+  plan.faults.push_back({.at = milliseconds(1'700),
+                         .kind = FaultKind::one_way,
+                         .node = NodeId(1),
+                         .peer = NodeId(3),
+                         .length = milliseconds(640)});
+  std::ranges::stable_sort(plan.faults, {}, &PlannedFault::at);
   return plan;
 }
 
@@ -48,9 +38,7 @@ bool holds(const Plan& plan, uint32_t client, uint64_t conversation) {
 }
 
 size_t count(const Plan& plan, FaultKind kind) {
-  return static_cast<size_t>(
-      std::count_if(plan.faults.begin(), plan.faults.end(),
-                    [&](const PlannedFault& fault) { return fault.kind == kind; }));
+  return static_cast<size_t>(std::ranges::count(plan.faults, kind, &PlannedFault::kind));
 }
 
 bool loses(const Plan& plan, uint64_t frame) {
@@ -72,12 +60,12 @@ Decisions decided(const Plan& plan) {
   }
   for (const PlannedFault& fault : plan.faults) {
     for (uint64_t frame = 1; frame <= 200 && fault.kind == FaultKind::lossy; ++frame) {
-      PlannedFault single;
-      single.kind = FaultKind::lose_frame;
-      single.at = milliseconds(fault.at.ms() + static_cast<int64_t>(frame));
-      single.node = NodeId(1);
-      single.peer = NodeId(2);
-      single.frame = frame;
+      const Duration at = milliseconds(fault.at.ms() + static_cast<int64_t>(frame));
+      const PlannedFault single{.at = at,
+                                .kind = FaultKind::lose_frame,
+                                .node = NodeId(1),
+                                .peer = NodeId(2),
+                                .frame = frame};
       decisions.faults.push_back({fault, single, "append"});
     }
   }
@@ -140,13 +128,11 @@ TEST(Shrink, ConversationsKeepTheirTimes) {
 // Two frames matter of the 200 that each lossy link lost.
 TEST(Shrink, SingleDecisionsTakeThePlaceOfALastingFault) {
   Plan plan = large_plan();
-  PlannedFault lossy;
-  lossy.kind = FaultKind::lossy;
-  lossy.at = milliseconds(2'000);
-  lossy.length = milliseconds(700);
-  lossy.amount = 30;
-  lossy.seed = 5;
-  plan.faults = {lossy};
+  plan.faults = {{.at = milliseconds(2'000),
+                  .kind = FaultKind::lossy,
+                  .length = milliseconds(700),
+                  .amount = 30,
+                  .seed = 5}};
   const auto fails = [](const Plan& now) {
     return verdict(count(now, FaultKind::lossy) > 0 || (loses(now, 17) && loses(now, 150)));
   };

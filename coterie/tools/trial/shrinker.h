@@ -32,8 +32,8 @@ class Shrinker {
   // shrink.cc: less of what there is. True when something went.
   bool less();
   bool shorter();
-  bool fewer_faults();
-  bool fewer_changes();
+  template <class Item>
+  bool fewer(std::vector<Item> Plan::*items);
   bool fewer_clients();
   bool fewer_conversations();
   bool fewer_nodes();

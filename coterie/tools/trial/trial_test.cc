@@ -97,12 +97,8 @@ TEST(Trial, ANodeMayStopLateOfAFailedSync) {
   Plan plan = draw_plan(options);
   plan.early = false;
   const auto add = [&](int64_t at_ms, FaultKind kind, NodeId node, int64_t length_ms) {
-    PlannedFault fault;
-    fault.at = milliseconds(at_ms);
-    fault.kind = kind;
-    fault.node = node;
-    fault.length = milliseconds(length_ms);
-    plan.faults.push_back(fault);
+    plan.faults.push_back(
+        {.at = milliseconds(at_ms), .kind = kind, .node = node, .length = milliseconds(length_ms)});
   };
   for (uint64_t node = 1; node <= 3; ++node) {
     const int64_t at_ms = static_cast<int64_t>(node) * 1'000;

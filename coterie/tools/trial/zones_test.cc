@@ -201,11 +201,7 @@ TEST_F(ThreeZones, APreferredNodeThatKeepsFailingIsTriedLessAndLessOften) {
 
 TEST(ZonesInTrials, AreCheckedAndRepeatable) {
   Scenario scenario;
-  PlanOptions options;
-  options.clients = 4;
-  options.duration = seconds(3);
-  options.zones = true;
-  scenario.plan = draw_plan(options);
+  scenario.plan = draw_plan({.clients = 4, .duration = seconds(3), .zones = true});
   const TrialReport report = run_trial(scenario.plan);
   EXPECT_TRUE(report.passed()) << report.reason;
   EXPECT_FALSE(report.vacuous);

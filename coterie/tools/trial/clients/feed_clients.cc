@@ -40,9 +40,7 @@ void FeedClients::send(SimClient& connection, bool moves, const FeedFollower::Wo
     const NodeId node = nodes_[random_.below(nodes_.size())];
     connection.begin(random_.next(), node);
   }
-  workload::Step step;
-  step.words = words;
-  step.patience = milliseconds(500);
+  const workload::Step step{.words = words, .patience = milliseconds(500)};
   connection.command(step, [then](const workload::Answer& answer) {
     then(answer.value.value_or(resp::Value{resp::Value::Kind::error, 0, "UNANSWERED", {}}));
   });

@@ -117,9 +117,7 @@ SimClient& ProgressCheck::new_client() {
 void ProgressCheck::ask(SimClient& client, const std::vector<Words>& pipeline, Then then,
                         Duration waits) {
   for (const Words& words : pipeline) {
-    workload::Step step;
-    step.words = words;
-    step.patience = patience() + waits;
+    workload::Step step{.words = words, .patience = patience() + waits};
     ++under_way_;
     client.command(
         step, [this, node = client.at(), limit = step.patience,
