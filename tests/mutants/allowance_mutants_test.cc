@@ -16,14 +16,15 @@ namespace {
 using workload::Kind;
 
 // These plans have the usual limits, and no faults but those that they name.
-PlanOptions small_run(uint64_t seed, uint32_t clients) {
-  PlanOptions options;
-  options.seed = seed;
-  options.clients = clients;
-  options.duration = seconds(2);
-  options.pause_mean = milliseconds(10);
-  options.hostile = options.faults = false;
-  return options;
+PlanOptions small_run(uint64_t seed, uint32_t clients, const std::set<FaultKind>& faults) {
+  return {.seed = seed,
+          .clients = clients,
+          .duration = seconds(2),
+          .pause_mean = milliseconds(10),
+          .hostile = false,
+          .only = faults,
+          .faults = !faults.empty(),
+          .fault_density = 6};
 }
 
 Plan drawn(const PlanOptions& options) {
@@ -34,25 +35,19 @@ Plan drawn(const PlanOptions& options) {
   return plan;
 }
 
-Plan run_of(Kind kind, uint64_t seed, std::set<FaultKind> faults = {}, uint32_t clients = 4) {
-  PlanOptions options = small_run(seed, clients);
-  options.faults = !faults.empty();
-  options.only = std::move(faults);
-  options.fault_density = 6;
-  Plan plan = drawn(options);
+Plan run_of(Kind kind, uint64_t seed, const std::set<FaultKind>& faults = {},
+            uint32_t clients = 4) {
+  Plan plan = drawn(small_run(seed, clients, faults));
   for (auto& [number, client] : plan.clients) client = {.kind = kind};
   return plan;
 }
 
-Plan sharded_run(ShardClientKind kind, uint64_t seed, std::set<FaultKind> faults = {}) {
-  PlanOptions options = small_run(seed, 6);
+Plan sharded_run(ShardClientKind kind, uint64_t seed, const std::set<FaultKind>& faults = {}) {
+  PlanOptions options = small_run(seed, 6, faults);
   options.shards = 3;
   options.shard_first = true;
   options.duration = seconds(1);
   options.workload = kind;
-  options.faults = !faults.empty();
-  options.only = std::move(faults);
-  options.fault_density = 6;
   Plan plan = drawn(options);
   plan.shard_changes.clear();
   return plan;

@@ -20,9 +20,7 @@ TEST(CopyMutants, WritesOutrunASnapshot) {
 }
 
 TEST(CopyMutants, AViewOutlivesThePressure) {
-  PlanOptions options;
-  options.feeds = 3;
-  EXPECT_THAT(found_under_pressure("copy-of-view-outlives-pressure", options),
+  EXPECT_THAT(found_under_pressure("copy-of-view-outlives-pressure", {.feeds = 3}),
               ::testing::HasSubstr("keeps old values for a view"));
 }
 

@@ -4,14 +4,12 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/host/testing/disks_test_util.h"
+#include "tests/mutants/mutant_test_util.h"
 
 namespace coterie::node::testing {
 namespace {
 
-class DiskMutants : public ::testing::Test {
- protected:
-  void TearDown() override { choose_mutant(""); }
-};
+using DiskMutants = MutantTest;
 
 TEST_F(DiskMutants, ALateVoteThatIsIgnoredCostsElections) {
   ASSERT_TRUE(choose_mutant("disk-late-vote-ignored"));

@@ -24,8 +24,7 @@ class EncryptionMutants : public ::testing::Test {
             .duration = seconds(5),
             .pause_mean = milliseconds(60),
             .only = std::move(faults),
-            .encryption = true,
-            .workload = {}};
+            .encryption = true};
   }
 
   static std::string found(const std::string& mutant, std::set<FaultKind> faults) {

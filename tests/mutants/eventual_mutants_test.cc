@@ -16,13 +16,11 @@ namespace {
 using ::testing::HasSubstr;
 
 PlanOptions eventual_plans(std::set<FaultKind> faults) {
-  PlanOptions options;
-  options.clients = 2;
-  options.eventual = 3;
-  options.duration = seconds(5);
-  options.pause_mean = milliseconds(100);
-  options.only = std::move(faults);
-  return options;
+  return {.clients = 2,
+          .duration = seconds(5),
+          .pause_mean = milliseconds(100),
+          .only = std::move(faults),
+          .eventual = 3};
 }
 
 TEST(EventualMutants, WithoutThemTheRunPassesAndIsRepeatable) {

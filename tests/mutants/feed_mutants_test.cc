@@ -2,6 +2,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/changes/feed_test_util.h"
 #include "coterie/server/state/testing/tenant_driver.h"
+#include "tests/mutants/mutant_test_util.h"
 
 namespace coterie::state {
 namespace {
@@ -20,27 +21,26 @@ bool reader_learns_of_restore() {
   return driver.ask({"feed", "read", "f", driver.position}).text.starts_with("OVERTAKEN");
 }
 
-TEST(FeedMutants, RepeatedIdsAfterARestoreAreFound) {
+using FeedMutants = MutantTest;
+
+TEST_F(FeedMutants, RepeatedIdsAfterARestoreAreFound) {
   EXPECT_TRUE(reader_learns_of_restore());
   ASSERT_TRUE(choose_mutant("feed-repeats-ids-after-restore"));
   EXPECT_FALSE(reader_learns_of_restore());
-  choose_mutant("");
 }
 
-TEST(FeedMutants, AFeedThatIsOpenToAnotherUserIsFound) {
+TEST_F(FeedMutants, AFeedThatIsOpenToAnotherUserIsFound) {
   TenantDriver right, wrong;
   EXPECT_FALSE(reads_feed_of_other_user(right));
   ASSERT_TRUE(choose_mutant("tenant-feed-read-unchecked"));
   EXPECT_TRUE(reads_feed_of_other_user(wrong));
-  choose_mutant("");
 }
 
-TEST(FeedMutants, AReplyThatAnotherUserDisplacesIsFound) {
+TEST_F(FeedMutants, AReplyThatAnotherUserDisplacesIsFound) {
   TenantDriver right, wrong;
   EXPECT_TRUE(keeps_reply_beside_large_ones(right));
   ASSERT_TRUE(choose_mutant("tenant-once-has-no-shares"));
   EXPECT_FALSE(keeps_reply_beside_large_ones(wrong));
-  choose_mutant("");
 }
 
 }  // namespace

@@ -4,16 +4,14 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/tools/trial/flow_test_util.h"
+#include "tests/mutants/mutant_test_util.h"
 
 namespace coterie::trial {
 namespace {
 
 using ::testing::HasSubstr;
 
-class FlowMutants : public ::testing::Test {
- protected:
-  void TearDown() override { choose_mutant(""); }
-};
+using FlowMutants = MutantTest;
 
 TEST_F(FlowMutants, WritesThatAreNotPacedAreRefused) {
   ASSERT_TRUE(choose_mutant("flow-writes-outrun-eviction"));

@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <functional>
-#include <numeric>
+#include <ranges>
 #include <sstream>
 #include <utility>
 
@@ -19,6 +19,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/base/test_paths.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/tools/trial/plan/mutants.h"
 #include "coterie/tools/trial/scenario.h"
 #include "coterie/tools/trial/trial.h"
@@ -102,13 +103,11 @@ std::optional<Found> first_failing(const std::string& mutant, const Plans& next)
   return found_in(said, status);
 }
 
-std::vector<uint64_t> seeds_from(uint64_t first, size_t count) {
-  std::vector<uint64_t> seeds(count);
-  std::iota(seeds.begin(), seeds.end(), first);
-  return seeds;
-}
-
 }  // namespace
+
+std::vector<uint64_t> seeds_from(uint64_t first, size_t count) {
+  return std::views::iota(first, first + count) | std::ranges::to<std::vector>();
+}
 
 std::optional<Found> try_plan(const std::string& mutant, const Plan& plan) {
   return first_failing(mutant, [&, given = false]() mutable {
@@ -141,9 +140,7 @@ std::optional<Found> hunt(const std::string& mutant, const std::vector<uint64_t>
 }
 
 std::string how_found(const std::string& mutant, uint64_t seeds, const PlanOptions& options) {
-  std::vector<uint64_t> all(seeds);
-  std::iota(all.begin(), all.end(), 1);
-  const auto found = hunt(mutant, all, options);
+  const auto found = hunt(mutant, seeds_from(1, seeds), options);
   return found ? found->failure + ": " + found->reason : "";
 }
 
@@ -179,11 +176,7 @@ std::map<std::string, Found> documented_seeds() {
   for (std::string line; std::getline(file, line);) {
     std::istringstream row(line);
     std::vector<std::string> cells;
-    for (std::string cell; std::getline(row, cell, '|');) {
-      const size_t first = cell.find_first_not_of(' ');
-      const size_t last = cell.find_last_not_of(' ');
-      cells.push_back(first == std::string::npos ? "" : cell.substr(first, last - first + 1));
-    }
+    for (std::string cell; std::getline(row, cell, '|');) cells.emplace_back(without_blanks(cell));
     if (cells.size() != 7 || described_mutant(cells[1]) == nullptr) continue;
     seeds[cells[1]].seed = std::strtoull(cells[4].c_str(), nullptr, 10);
     seeds[cells[1]].nodes = cells[4].ends_with("(5 nodes)") ? 5 : 3;

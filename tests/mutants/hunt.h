@@ -24,6 +24,8 @@ struct Found {
   double virtual_seconds = 0;
 };
 
+std::vector<uint64_t> seeds_from(uint64_t first, size_t count);
+
 // What becomes of one run with this bug; empty name: without any. None: it passes.
 std::optional<Found> try_plan(const std::string& mutant, const Plan& plan);
 // The first of the seeds, in their order, that fails with the bug and passes without it. A bug

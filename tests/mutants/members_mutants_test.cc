@@ -4,14 +4,12 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/host/testing/members_test_util.h"
+#include "tests/mutants/mutant_test_util.h"
 
 namespace coterie::node::testing {
 namespace {
 
-class MemberMutants : public ::testing::Test {
- protected:
-  void TearDown() override { choose_mutant(""); }
-};
+using MemberMutants = MutantTest;
 
 TEST_F(MemberMutants, ARemovedNodeThatGoesOnIsFound) {
   for (const char* name : {"removed-node-goes-on", "removal-is-not-recorded"}) {

@@ -14,7 +14,6 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
-#include <numeric>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -151,8 +150,7 @@ int run(Names names) {
   if (!mode.empty()) names.erase(names.begin());
   std::vector<uint64_t> seeds;
   if (mode == "--seeds" && !names.empty()) {
-    seeds.resize(std::strtoull(names[0].c_str(), nullptr, 10));
-    std::iota(seeds.begin(), seeds.end(), 1);
+    seeds = seeds_from(1, std::strtoull(names[0].c_str(), nullptr, 10));
     names.erase(names.begin());
   }
   const auto is_planted = [](const std::string& name) {

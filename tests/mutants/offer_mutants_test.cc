@@ -6,16 +6,14 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/host/testing/gone_clients_test_util.h"
 #include "tests/mutants/hunt.h"
+#include "tests/mutants/mutant_test_util.h"
 
 namespace coterie::node::testing {
 namespace {
 
 using ::testing::HasSubstr;
 
-class OfferMutants : public ::testing::Test {
- protected:
-  ~OfferMutants() override { choose_mutant(""); }
-};
+using OfferMutants = MutantTest;
 
 TEST_F(OfferMutants, LoseJobs) {
   ASSERT_TRUE(choose_mutant("offer-not-made"));

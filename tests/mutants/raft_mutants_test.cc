@@ -11,6 +11,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/tools/raft_cluster/raft_chaos.h"
+#include "tests/mutants/mutant_test_util.h"
 
 namespace coterie::raft {
 namespace {
@@ -53,11 +54,7 @@ bool caught(const char* mutant) {
 TEST_P(RaftMutants, AreCaughtBySeeds) { EXPECT_TRUE(caught(GetParam())); }
 
 std::string name_of(const testing::TestParamInfo<const char*>& info) {
-  std::string name = info.param;
-  for (char& letter : name) {
-    if (letter == '-') letter = '_';
-  }
-  return name;
+  return test_name_of(info.param);
 }
 
 INSTANTIATE_TEST_SUITE_P(Planted, RaftMutants,

@@ -5,14 +5,12 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/host/testing/restore_test_util.h"
+#include "tests/mutants/mutant_test_util.h"
 
 namespace coterie::node::testing {
 namespace {
 
-class RestoreMutants : public ::testing::Test {
- protected:
-  void TearDown() override { choose_mutant(""); }
-};
+using RestoreMutants = MutantTest;
 
 TEST_F(RestoreMutants, ARestoredDirectoryThatVotesIsFound) {
   ASSERT_TRUE(choose_mutant("restored-directory-votes"));

@@ -8,11 +8,8 @@ namespace coterie::trial {
 namespace {
 
 bool is_found_with(const std::string& bug, uint32_t shards, bool defers = false) {
-  PlanOptions options;
-  options.search = true;
-  options.defers_indexing = defers;
-  options.shards = shards;
-  options.duration = seconds(3);
+  const PlanOptions options{
+      .duration = seconds(3), .search = true, .defers_indexing = defers, .shards = shards};
   return !how_found("search-" + bug, 300, options).empty();
 }
 

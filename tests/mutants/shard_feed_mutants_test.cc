@@ -3,14 +3,12 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/shard/moves/testing/mirror_trial.h"
+#include "tests/mutants/mutant_test_util.h"
 
 namespace coterie::shard {
 namespace {
 
-class ShardFeedMutants : public ::testing::Test {
- protected:
-  void TearDown() override { choose_mutant(""); }
-};
+using ShardFeedMutants = MutantTest;
 
 TEST_F(ShardFeedMutants, AMirrorFindsThem) {
   for (const char* name :

@@ -1,8 +1,6 @@
 // The planted bugs of the traps in docs/internals/testing/shards.md, each sought by the clients that are aimed at it.
 #include <algorithm>
-#include <fstream>
 #include <set>
-#include <sstream>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,12 +9,14 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/base/test_golden.h"
 #include "coterie/base/test_paths.h"
 #include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/groups_test_util.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
 #include "coterie/tools/trial/trial.h"
 #include "tests/mutants/hunt.h"
+#include "tests/mutants/mutant_test_util.h"
 
 namespace coterie::trial {
 namespace {
@@ -92,11 +92,8 @@ std::vector<Trap> traps() {
           {"shard-feed-ends-in-halves", feeds, {}}};
 }
 
-INSTANTIATE_TEST_SUITE_P(Planted, ShardMutants, ::testing::ValuesIn(traps()), [](const auto& one) {
-  std::string name = one.param.bug;
-  std::ranges::replace(name, '-', '_');
-  return name;
-});
+INSTANTIATE_TEST_SUITE_P(Planted, ShardMutants, ::testing::ValuesIn(traps()),
+                         [](const auto& one) { return test_name_of(one.param.bug); });
 
 // The first failure whose reason has this `start`. The control group would show the bug before there are
 // data groups, so it begins halfway through each run. Without faults nothing is lost, and replicas agree.
@@ -230,14 +227,12 @@ TEST(ShardSchedules, FindTheOthers) {
 }
 
 TEST(ShardBugs, EachIsSoughtBySomeTest) {
-  std::ostringstream lists;
+  std::string lists;
   for (const std::string file :
        {"shard_mutants_test.cc", "shard_feed_mutants_test.cc", "shard_bugs.cmake"})
-    lists << std::ifstream(source_path("tests/mutants/" + file)).rdbuf();
-  for (const std::string& name : all_mutants()) {
-    if (!name.starts_with("shard-")) continue;
-    EXPECT_NE(lists.view().find(name.substr(name.find('-') + 1)), std::string_view::npos) << name;
-  }
+    lists += file_text(source_path("tests/mutants/" + file));
+  for (const std::string& name : mutants_named("shard-"))
+    EXPECT_TRUE(lists.contains(name.substr(name.find('-') + 1))) << name;
 }
 
 }  // namespace

@@ -1,15 +1,14 @@
 // The one-line bugs by which `coterie sim --everything` is measured (docs/internals/testing/everything.md).
 #include <algorithm>
-#include <numeric>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/encryption/cryptography.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/plan_everything.h"
 #include "tests/mutants/hunt.h"
+#include "tests/mutants/mutant_test_util.h"
 
 namespace coterie::trial {
 namespace {
@@ -118,19 +117,17 @@ TEST_P(Survey, FindsTheBug) {
   use_cryptography(encryption::openssl_cryptography());
   PlanOptions options = everything_plan_options();
   options.focus = GetParam().focus;
-  std::vector<uint64_t> seeds(500);
-  std::ranges::iota(seeds, GetParam().seed);
-  const auto found = hunt(GetParam().name, seeds, options);
+  const auto found = hunt(GetParam().name, seeds_from(GetParam().seed, 500), options);
   ASSERT_TRUE(found);
-  std::cout << "seed " << found->seed << " (listed: " << seeds[0] << "): " << found->reason << "\n";
+  std::cout << "seed " << found->seed << " (listed: " << GetParam().seed << "): " << found->reason
+            << "\n";
 }
 INSTANTIATE_TEST_SUITE_P(Bugs, Survey, testing::ValuesIn(survey_bugs));
 
 TEST(SurveyBugs, AreAllListed) {
-  std::vector<std::string> planted = all_mutants(), listed;
-  std::erase_if(planted, [](const std::string& name) { return !name.starts_with("survey-"); });
+  std::vector<std::string> listed;
   for (const SurveyBug& bug : survey_bugs) listed.emplace_back(bug.name);
-  EXPECT_THAT(listed, testing::UnorderedElementsAreArray(planted));
+  EXPECT_THAT(listed, testing::UnorderedElementsAreArray(mutants_named("survey-")));
 }
 
 }  // namespace

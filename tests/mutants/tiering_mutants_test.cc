@@ -13,10 +13,8 @@ class TieringMutants : public ::testing::TestWithParam<std::string> {};
 
 TEST_P(TieringMutants, IsFound) {
   use_cryptography(encryption::openssl_cryptography());
-  PlanOptions options;
-  options.tiering = true;
-  options.encryption = GetParam() == "values-keep-old-key";
-  options.duration = seconds(3);
+  const PlanOptions options{
+      .duration = seconds(3), .encryption = GetParam() == "values-keep-old-key", .tiering = true};
   const std::string prefix = GetParam().starts_with("increment") ? "" : "tiering-";
   EXPECT_NE(how_found(prefix + GetParam(), 300, options), "");
 }

@@ -2,15 +2,13 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/mutant.h"
+#include "tests/mutants/mutant_test_util.h"
 #include "tests/time/wrong_clocks.h"
 
 namespace coterie::shard::testing {
 namespace {
 
-class TimeMutants : public ::testing::Test {
- protected:
-  void TearDown() override { choose_mutant(""); }
-};
+using TimeMutants = MutantTest;
 
 TEST_F(TimeMutants, ALeaseOfBeforeTheErrorThatIsCutIsFound) {
   ASSERT_TRUE(choose_mutant("time-reset-cuts-old-leases"));

@@ -11,10 +11,7 @@ namespace {
 using ::testing::HasSubstr;
 
 std::string found_with_witness(const std::string& mutant, uint32_t restricted = 0) {
-  PlanOptions options;
-  options.witness = true;
-  options.restricted = restricted;
-  options.duration = seconds(5);
+  const PlanOptions options{.restricted = restricted, .duration = seconds(5), .witness = true};
   return how_found("witness-" + mutant, 100, options);
 }
 
