@@ -68,21 +68,15 @@ Pipeline short_elements(const Words& head, int elements, int words_each) {
   for (int i = 0; i < elements * words_each; ++i) words.push_back(std::to_string(i / words_each));
   return {words};
 }
-const std::vector<Family> packed_families{{"small hash", "hash",
-                                           [](auto& key, int n) {
-                                             return short_elements({"hset", key}, n, 2);
-                                           }},
-                                          {"small set", "set",
-                                           [](auto& key, int n) {
-                                             return short_elements({"sadd", key}, n, 1);
-                                           }},
-                                          {"small list", "list",
-                                           [](auto& key, int n) {
-                                             return short_elements({"rpush", key}, n, 1);
-                                           }},
-                                          {"small sorted set", "sorted-set", [](auto& key, int n) {
-                                             return short_elements({"zadd", key}, n, 2);
-                                           }}};
+Pipeline small_hash(const std::string& key, int n) { return short_elements({"hset", key}, n, 2); }
+Pipeline small_set(const std::string& key, int n) { return short_elements({"sadd", key}, n, 1); }
+Pipeline small_list(const std::string& key, int n) { return short_elements({"rpush", key}, n, 1); }
+Pipeline small_zset(const std::string& key, int n) { return short_elements({"zadd", key}, n, 2); }
+
+const std::vector<Family> packed_families{{"small hash", "hash", small_hash},
+                                          {"small set", "set", small_set},
+                                          {"small list", "list", small_list},
+                                          {"small sorted set", "sorted-set", small_zset}};
 
 struct MarksOnly final : state::Observer {
   void begin(state::ObservedCall&) override {}

@@ -32,6 +32,23 @@ Pipeline filling(const Words& head, int elements, const std::function<Words(int 
 
 Words alone(int number) { return {element(number)}; }
 Words twice(int number) { return {element(number), element(number)}; }
+Words scored(int number) { return {std::to_string(number), element(number)}; }
+
+Pipeline long_string(const std::string& key, int n) {
+  return filling({"append", key}, n, alone, 1);
+}
+Pipeline sketch(const std::string& key, int n) { return filling({"pfadd", key}, n, alone); }
+Pipeline long_list(const std::string& key, int n) { return filling({"rpush", key}, n, alone); }
+Pipeline large_set(const std::string& key, int n) { return filling({"sadd", key}, n, alone); }
+Pipeline sorted_set(const std::string& key, int n) { return filling({"zadd", key}, n, scored); }
+
+Pipeline vector_set(const std::string& key, int elements) {
+  return filling({"vadd", key, "VALUES", "2", "1"}, elements, scored, 1);
+}
+
+Pipeline bloom_filter(const std::string& key, int elements) {
+  return {{"bf.insert", key, "CAPACITY", std::to_string(50 * elements), "ITEMS", "2"}};
+}
 
 Pipeline hash(const std::string& key, int elements) {
   return filling({"hset", key}, elements, twice);
@@ -166,49 +183,20 @@ std::multimap<std::string_view, std::string> written_forms() {
 }  // namespace
 
 const std::vector<Family>& families() {
-  using Key = const std::string&;
-  static const std::vector<Family> all{
-      {"many keys", "string", many_keys, true},
-      {"many hashes", "hash search", many_hashes, true},
-      {"string", "string bitmap",
-       [](Key key, int n) {
-         return filling({"append", key}, n, alone, 1);
-       }},
-      {"sketch", "hyperloglog",
-       [](Key key, int n) {
-         return filling({"pfadd", key}, n, alone);
-       }},
-      {"list", "list",
-       [](Key key, int n) {
-         return filling({"rpush", key}, n, alone);
-       }},
-      {"hash", "hash", hash},
-      {"timed hash", "hash", timed_hash},
-      {"set", "set",
-       [](Key key, int n) {
-         return filling({"sadd", key}, n, alone);
-       }},
-      {"sorted set", "sorted-set",
-       [](Key key, int n) {
-         return filling({"zadd", key}, n, [](int i) {
-           return Words{std::to_string(i), element(i)};
-         });
-       }},
-      {"places", "geo", places},
-      {"stream", "stream", stream},
-      {"document", "json", document},
-      {"vector set", "vector-set",
-       [](Key key, int n) {
-         return filling(
-             {"vadd", key, "VALUES", "2", "1"}, n,
-             [](int i) {
-               return Words{std::to_string(i), element(i)};
-             },
-             1);
-       }},
-      {"filter", "bloom", [](Key key, int n) {
-         return Pipeline{{"bf.insert", key, "CAPACITY", std::to_string(50 * n), "ITEMS", "2"}};
-       }}};
+  static const std::vector<Family> all{{"many keys", "string", many_keys, true},
+                                       {"many hashes", "hash search", many_hashes, true},
+                                       {"string", "string bitmap", long_string},
+                                       {"sketch", "hyperloglog", sketch},
+                                       {"list", "list", long_list},
+                                       {"hash", "hash", hash},
+                                       {"timed hash", "hash", timed_hash},
+                                       {"set", "set", large_set},
+                                       {"sorted set", "sorted-set", sorted_set},
+                                       {"places", "geo", places},
+                                       {"stream", "stream", stream},
+                                       {"document", "json", document},
+                                       {"vector set", "vector-set", vector_set},
+                                       {"filter", "bloom", bloom_filter}};
   return all;
 }
 

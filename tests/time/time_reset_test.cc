@@ -53,7 +53,7 @@ TEST(TimeReset, FollowsNeitherOneClockOfTwoNorClocksThatWereNeverSet) {
   cluster.step_clocks(milliseconds(clock_error.ms() * 2 - cluster.right_ms()));
   cluster.simulation.run_for(seconds(40));
   EXPECT_TRUE(cluster.session({"second"}, seconds(3'600)));
-  EXPECT_EQ(node::live_state(cluster.node(1).control())->settings().time_resets.asked, 0U);
+  EXPECT_EQ(cluster.resets().asked, 0U);
 }
 
 TEST(TimeReset, ComesForADataGroupWhoseOnlyClockWasAhead) {
@@ -77,10 +77,8 @@ TEST(TimeReset, ChangesNothingWhileTheTimeIsRight) {
   const int64_t deadline = cluster.number({"pexpiretime", "lease"});
   for (int i = 0; i < 2; ++i) ASSERT_EQ(cluster.ask_for_reset(), ok_reply);
   EXPECT_EQ(cluster.number({"pexpiretime", "lease"}), deadline);
-  const state::TimeResets& resets =
-      node::live_state(cluster.node(1).control())->settings().time_resets;
-  EXPECT_EQ(resets.done, 2U);
-  EXPECT_EQ(resets.total_ms, 0);
+  EXPECT_EQ(cluster.resets().done, 2U);
+  EXPECT_EQ(cluster.resets().total_ms, 0);
 }
 
 TEST(TimeReset, FieldsStreamsViewsAndRepliesFollow) {
@@ -154,10 +152,7 @@ TEST(TimeReset, OutlastsTheLossOfItsLeaderAtAnyMoment) {
     cluster.step_clocks(Duration{} - clock_error);
     const NodeId leader = cluster.node(1).leader();
     cluster.post(leader.value, 1, {numbered(state::ask_time_reset_number)});
-    ASSERT_TRUE(cluster.run_until([&] {
-      return node::live_state(cluster.node(leader.value).control())->settings().time_resets.asked ==
-             1;
-    }));
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.resets(leader.value).asked == 1; }));
     cluster.simulation.run_for(microseconds(static_cast<int64_t>(seed * seed * 50)));
     cluster.simulation.crash(leader);
     cluster.simulation.run_for(seconds(3));
@@ -173,10 +168,9 @@ TEST(TimeReset, SnapshotsKeepWhatItNeeds) {
   WrongClocks cluster(1, 1);
   const auto save_and_restart = [&] {
     ASSERT_EQ(cluster.save(1), ok_reply);
-    const state::TimeResets before =
-        node::live_state(cluster.node(1).control())->settings().time_resets;
+    const state::TimeResets before = cluster.resets();
     cluster.cycle_power();
-    EXPECT_EQ(node::live_state(cluster.node(1).control())->settings().time_resets, before);
+    EXPECT_EQ(cluster.resets(), before);
   };
   cluster.lease("before", clock_error + seconds(600));
   cluster.step_clocks(clock_error);

@@ -30,6 +30,9 @@ class WrongClocks : public NodeCluster {
   }
 
   int64_t right_ms() const { return right_time().ms; }
+  const state::TimeResets& resets(uint64_t id = 1) {
+    return node::live_state(control(id))->settings().time_resets;
+  }
   void step_clocks(Duration by) {
     for (const NodeId id : simulation.nodes()) simulation.step_wall_clock(id, by);
     simulation.run_for(seconds(3));

@@ -11,7 +11,6 @@
 namespace coterie::checker {
 namespace {
 
-constexpr int64_t unit_ns = 1'000'000;
 constexpr size_t histories = 100'000;
 
 bool ok(const Operation& operation, const char* name) {
@@ -23,11 +22,6 @@ bool may_be(const Operation& operation, const char* name) {
 const std::string& arg(const Operation& operation) { return operation.calls[0].args[0]; }
 int64_t returned(const Operation& operation) {
   return operation.outcome == Outcome::ok ? operation.returned_ns : INT64_MAX;
-}
-std::string text_of(const History& history) {
-  std::string text;
-  for (const Operation& operation : history) text += describe(operation) + "\n";
-  return text;
 }
 
 // What went in and what came out, item by item and pair by pair.
@@ -157,8 +151,7 @@ void compare(std::vector<std::string> names, Model model, int64_t ttl, uint64_t 
     History history = maker.make();
     const int64_t changes = random.chance(0.3) ? 0 : random.between(1, 16);
     for (int64_t c = 0; c < changes; ++c) maker.change(history);
-    for (Operation& operation : history)
-      operation.called_ns *= unit_ns, operation.returned_ns *= unit_ns;
+    history = in_ns(std::move(history));
     Bounds bounds;
     bounds.slack = {0, random.between(0, 3) * unit_ns, true};
     const bool right = is_right(history, bounds);

@@ -283,9 +283,6 @@ TEST(CheckHistory, EveryBoundIsSaid) {
 
   bounds = {};
   bounds.memory_bytes_max = 1 << 20;
-  History wide = overlapping(60);
-  for (Operation& one : wide) one.result = text("61");
-  wide[0].result = text("1");
   checked = check_history(hard(4), Model::kv, bounds);
   EXPECT_EQ(checked.verdict, Verdict::violated);
   History sets;

@@ -18,22 +18,8 @@ struct Case {
 
 constexpr size_t histories = 100'000;  // of each case
 
-std::string text_of(const History& history) {
-  std::string text;
-  for (const Operation& operation : history) text += describe(operation) + "\n";
-  return text;
-}
-
-// Leases are given in milliseconds: the unit of time of all histories here.
-constexpr int64_t unit_ns = 1'000'000;
-
 class Differential : public testing::TestWithParam<Case> {
  protected:
-  static History in_ns(History history) {
-    for (Operation& operation : history)
-      operation.called_ns *= unit_ns, operation.returned_ns *= unit_ns;
-    return history;
-  }
   bool holds(const History& history) const {
     if (GetParam().options.ttl == 0) return reference::Search(history).legal();
     return reference::legal_with_leases(history, bounds_.slack.absolute_ns, bounds_.slack.ends);

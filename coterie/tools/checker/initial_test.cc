@@ -40,9 +40,8 @@ TEST(InitialUnknown, IsOneThingThatTheKeyMayHaveHeld) {
     bounds.initial_unknown = true;
     bounds.narrow_sweeps = random.chance(0.5);
     const CheckResult checked = check_history(history, Model::kv, bounds);
-    std::string text;
-    for (const Operation& operation : history) text += describe(operation) + "\n";
-    ASSERT_EQ(checked.verdict, right ? Verdict::holds : Verdict::violated) << text << checked.why;
+    ASSERT_EQ(checked.verdict, right ? Verdict::holds : Verdict::violated)
+        << text_of(history) << checked.why;
     ++(right ? legal : illegal);
   }
   EXPECT_GE(legal, histories / 5);

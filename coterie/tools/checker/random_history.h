@@ -27,6 +27,23 @@ struct RandomHistoryOptions {
   int64_t ttl = 0;  // of what is given for a time: up to so many units of time; 0: for ever
 };
 
+// Leases are given in milliseconds, so that is the unit of time of these histories.
+inline constexpr int64_t unit_ns = 1'000'000;
+
+inline History in_ns(History history) {
+  for (Operation& operation : history) {
+    operation.called_ns *= unit_ns;
+    operation.returned_ns *= unit_ns;
+  }
+  return history;
+}
+
+inline std::string text_of(const History& history) {
+  std::string text;
+  for (const Operation& operation : history) text += describe(operation) + "\n";
+  return text;
+}
+
 class RandomHistory {
  public:
   RandomHistory(const RandomHistoryOptions& options, Random& random)

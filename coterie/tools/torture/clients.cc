@@ -1,6 +1,7 @@
 // See clients.h.
 #include "coterie/tools/torture/clients.h"
 
+#include <algorithm>
 #include <condition_variable>
 #include <iterator>
 #include <mutex>
@@ -120,12 +121,8 @@ void Clients::finish() {
 
 bool Clients::wait_for_end(Duration patience) {
   std::unique_lock lock(shared_->mutex);
-  return shared_->changed.wait_for(lock, std::chrono::nanoseconds(patience.ns), [&] {
-    for (const auto& client : clients_) {
-      if (!client->ended) return false;
-    }
-    return true;
-  });
+  return shared_->changed.wait_for(lock, std::chrono::nanoseconds(patience.ns),
+                                   [&] { return std::ranges::all_of(clients_, &Client::ended); });
 }
 
 void Clients::stop() {

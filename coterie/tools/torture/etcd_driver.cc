@@ -45,19 +45,8 @@ json::object transaction_of(const Command& command) {
           {"success", json::array{json::object{{"requestPut", put_of(command)}}}}};
 }
 
-Value bulk(std::string text) {
-  Value value;
-  value.kind = Value::Kind::bulk;
-  value.text = std::move(text);
-  return value;
-}
-
-Value integer(int64_t number) {
-  Value value;
-  value.kind = Value::Kind::integer;
-  value.integer = number;
-  return value;
-}
+Value bulk(std::string text) { return {Value::Kind::bulk, 0, std::move(text), {}}; }
+Value integer(int64_t number) { return {Value::Kind::integer, number, {}, {}}; }
 
 std::optional<Value> value_of_range(const json::object& answer) {
   const json::value* found = answer.if_contains("kvs");
@@ -128,12 +117,8 @@ EtcdRequest etcd_request(const std::vector<std::string>& words) {
 
 std::optional<Value> etcd_reply(const std::vector<std::string>& words,
                                 const client::HttpAnswer& answer) {
-  if (answer.status != 200 && is_known_not_done(answer)) {
-    Value error;
-    error.kind = Value::Kind::error;
-    error.text = "ETCD " + answer.body.substr(0, 200);
-    return error;
-  }
+  if (answer.status != 200 && is_known_not_done(answer))
+    return Value{Value::Kind::error, 0, "ETCD " + answer.body.substr(0, 200), {}};
   if (answer.status != 200) return std::nullopt;
   boost::system::error_code error;
   const json::value value = json::parse(answer.body, error);

@@ -129,9 +129,8 @@ TEST(EtcdDriver, WithoutAnAnswerTheOutcomeIsUnknown) {
       if (breaks) return;
       client.ending();  // the driver gives up
     });
-    workload::Step step;
-    step.words = {"SET", "k", "v"};
-    step.patience = breaks ? seconds(30) : milliseconds(50);
+    const workload::Step step{.words = {"SET", "k", "v"},
+                              .patience = breaks ? seconds(30) : milliseconds(50)};
     const workload::Answer answer = driver.perform(step);
     other.join();
     EXPECT_TRUE(answer.sent) << breaks;

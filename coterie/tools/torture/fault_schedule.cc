@@ -5,8 +5,10 @@
 #include <array>
 #include <iterator>
 #include <optional>
+#include <ranges>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
@@ -213,10 +215,40 @@ bool can_aim(FaultKind kind) {
 }
 
 std::string all_names() {
-  std::string names;
-  for (const KindFacts& one : facts)
-    names += fmt::format("{}{}", names.empty() ? "" : ",", one.name);
-  return names;
+  return fmt::format("{}", fmt::join(facts | std::views::transform(&KindFacts::name), ","));
+}
+
+std::string deed_of(const ScheduledFault& fault, const std::string& nodes) {
+  switch (fault.kind) {
+    case FaultKind::kill:
+      return fmt::format("kill {}", nodes);
+    case FaultKind::kill_all:
+      return "kill all nodes";
+    case FaultKind::pause:
+      return fmt::format("pause {}", nodes);
+    case FaultKind::wipe:
+      return fmt::format("kill {} and empty its folder", nodes);
+    case FaultKind::sync:
+      return fmt::format("let every sync of {} fail", nodes);
+    case FaultKind::full:
+      return fmt::format("fill the disk of {}", nodes);
+    case FaultKind::cut:
+      return fmt::format("cut {} off from the others", nodes);
+    case FaultKind::one_way:
+      return fmt::format("let nothing {} {}", fault.inward ? "reach" : "leave", nodes);
+    case FaultKind::delay:
+      return fmt::format("delay what {} send by {:.0f} to {:.0f} ms", nodes,
+                         fault.delay.seconds() * 1e3, fault.delay.seconds() * 2e3);
+    case FaultKind::narrow:
+      return fmt::format("{} kB/s to and from {}", fault.bytes_per_second / 1'000, nodes);
+    case FaultKind::reset:
+      return fmt::format("kill and refuse connections of {}", nodes);
+    case FaultKind::one_peer:
+      return fmt::format("connect {} only with node {}", nodes, fault.peer);
+    case FaultKind::loss:
+      return fmt::format("drop {} % of the packets to and from {}", fault.loss_percent, nodes);
+  }
+  return {};
 }
 
 }  // namespace
@@ -240,8 +272,7 @@ Result<std::set<FaultKind>> parse_fault_kinds(std::string_view text, NetworkKind
     const std::string_view part = text.substr(0, text.find(','));
     text.remove_prefix(std::min(text.size(), part.size() + 1));
     const std::string_view name = without_blanks(part);
-    const auto known = std::find_if(facts.begin(), facts.end(),
-                                    [&](const KindFacts& one) { return one.name == name; });
+    const auto known = std::ranges::find(facts, name, &KindFacts::name);
     if (known == facts.end()) {
       return fail(Fault::invalid, fmt::format("there is no fault '{}': all, none, all-but-LIST, or "
                                               "of {}",
@@ -277,50 +308,7 @@ bool blocks(const ScheduledFault& fault, uint64_t from, uint64_t to) {
 }
 
 std::string describe_deed(const ScheduledFault& fault) {
-  const std::string nodes = list_of(fault.nodes, fault.leader);
-  std::string what;
-  switch (fault.kind) {
-    case FaultKind::kill:
-      what = fmt::format("kill {}", nodes);
-      break;
-    case FaultKind::kill_all:
-      what = "kill all nodes";
-      break;
-    case FaultKind::pause:
-      what = fmt::format("pause {}", nodes);
-      break;
-    case FaultKind::wipe:
-      what = fmt::format("kill {} and empty its folder", nodes);
-      break;
-    case FaultKind::sync:
-      what = fmt::format("let every sync of {} fail", nodes);
-      break;
-    case FaultKind::full:
-      what = fmt::format("fill the disk of {}", nodes);
-      break;
-    case FaultKind::cut:
-      what = fmt::format("cut {} off from the others", nodes);
-      break;
-    case FaultKind::one_way:
-      what = fmt::format("let nothing {} {}", fault.inward ? "reach" : "leave", nodes);
-      break;
-    case FaultKind::delay:
-      what = fmt::format("delay what {} send by {:.0f} to {:.0f} ms", nodes,
-                         fault.delay.seconds() * 1e3, fault.delay.seconds() * 2e3);
-      break;
-    case FaultKind::narrow:
-      what = fmt::format("{} kB/s to and from {}", fault.bytes_per_second / 1'000, nodes);
-      break;
-    case FaultKind::reset:
-      what = fmt::format("kill and refuse connections of {}", nodes);
-      break;
-    case FaultKind::one_peer:
-      what = fmt::format("connect {} only with node {}", nodes, fault.peer);
-      break;
-    case FaultKind::loss:
-      what = fmt::format("drop {} % of the packets to and from {}", fault.loss_percent, nodes);
-      break;
-  }
+  std::string what = deed_of(fault, list_of(fault.nodes, fault.leader));
   if (fault.lossy) what += ", losing what is sent";
   if (fault.aimed) what += ", aimed at the leader";
   return what;
@@ -366,9 +354,7 @@ std::vector<ScheduledFault> draw_schedule(const ScheduleOptions& options) {
   const std::vector<ScheduledFault> links =
       draw_row(of_links, options, disk_node, Random(mix_seed(options.seed, 2)), calm);
   all.insert(all.end(), links.begin(), links.end());
-  std::stable_sort(all.begin(), all.end(), [](const ScheduledFault& a, const ScheduledFault& b) {
-    return a.start < b.start;
-  });
+  std::ranges::stable_sort(all, {}, &ScheduledFault::start);
   Random aim(mix_seed(options.seed, 3));
   for (ScheduledFault& fault : all) {
     const bool chosen = aim.chance(aimed_chance);

@@ -41,10 +41,7 @@ class ListStore {
  private:
   using Kind = resp::Value::Kind;
   static resp::Value reply(Kind kind, std::string text = {}) {
-    resp::Value value;
-    value.kind = kind;
-    value.text = std::move(text);
-    return value;
+    return {kind, 0, std::move(text), {}};
   }
 
   resp::Value execute(uint32_t client, const Words& words) {

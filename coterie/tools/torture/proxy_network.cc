@@ -44,9 +44,7 @@ class ProxyNetwork final : public Network {
   }
 
   client::RedisUrl url(uint64_t node) const override {
-    client::RedisUrl url;
-    url.port = client_ports_.at(node);
-    return url;
+    return {.port = client_ports_.at(node), .password = {}};
   }
 
   std::string peer_address(uint64_t from, uint64_t to) const override {

@@ -13,10 +13,7 @@ namespace coterie::torture {
 namespace {
 
 workload::Step step(std::vector<std::string> words, Duration patience = seconds(30)) {
-  workload::Step one;
-  one.words = std::move(words);
-  one.patience = patience;
-  return one;
+  return {.words = std::move(words), .patience = patience};
 }
 
 class RedisDriverTest : public testing::Test {
@@ -31,11 +28,7 @@ class RedisDriverTest : public testing::Test {
   ~RedisDriverTest() override {
     if (server_.joinable()) server_.join();
   }
-  client::RedisUrl url() const {
-    client::RedisUrl url;
-    url.port = listener_.port();
-    return url;
-  }
+  client::RedisUrl url() const { return {.port = listener_.port(), .password = {}}; }
 
   os::TestSocket listener_ = os::TestSocket::listen();
   std::thread server_;

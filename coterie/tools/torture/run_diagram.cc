@@ -86,8 +86,7 @@ class Drawer {
     std::vector<const checker::Operation*> last;
     last.reserve(accused_.size());
     for (const size_t i : accused_) last.push_back(&run_.history[i]);
-    std::stable_sort(last.begin(), last.end(),
-                     [](const auto* a, const auto* b) { return a->called_ns < b->called_ns; });
+    std::ranges::stable_sort(last, {}, &checker::Operation::called_ns);
     if (last.size() > decisive_max) last.erase(last.begin(), last.end() - decisive_max);
     Span span{last.front()->called_ns, last.front()->called_ns};
     for (const auto* one : last) span.end_ns = std::max(span.end_ns, end_of(*one));

@@ -178,8 +178,7 @@ TEST(Drawing, AStallIsTold) {
 }
 
 TEST(Drawing, ManyOperationsFitIntoThePage) {
-  torture::Run run;
-  run.begun = at(0);
+  torture::Run run = run_of(0);
   for (int i = 0; i < 100'000; ++i) {
     run.history.push_back(operation(i / 1000.0, 0.01, "set", fmt::format("value-{}", i)));
     run.history.back().client = static_cast<uint32_t>(i % 12);
@@ -194,8 +193,7 @@ TEST(Drawing, ManyOperationsFitIntoThePage) {
 }
 
 TEST(Drawing, OfNothingThereIsNothing) {
-  torture::Run run;
-  run.begun = at(0);
+  torture::Run run = run_of(0);
   const Drawing drawing = draw(run, nullptr);
   EXPECT_EQ(drawing.drawn, "all of it");
   EXPECT_THAT(drawing.run.operations, IsEmpty());

@@ -24,10 +24,7 @@ class ShardOperatorTest : public ::testing::Test {
 
   Result<resp::Value> answer(const ShardOperator::Words& words) {
     if (words[2] != "LIST") changes_.push_back(words[2]);
-    resp::Value value;
-    value.kind = resp::Value::Kind::bulk;
-    value.text = list_;
-    return value;
+    return resp::Value{resp::Value::Kind::bulk, 0, list_, {}};
   }
 
   std::string list_ = R"({"version":0,"settled":true,"problems":[],"groups":[]})";

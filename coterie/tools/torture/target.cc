@@ -40,9 +40,7 @@ Result<void> prepare_etcd(const Target& target, bool flush) {
   EtcdDriver driver({target.nodes.front().port}, 1);
   for (uint32_t n = 0; n < register_keys; ++n) {
     const std::string key = register_key(n);
-    workload::Step step;
-    step.patience = answer_patience;
-    step.words = {flush ? "DEL" : "GET", key};
+    const workload::Step step{.words = {flush ? "DEL" : "GET", key}, .patience = answer_patience};
     const workload::Answer answer = driver.perform(step);
     if (!answer.value)
       return fail(Fault::io,

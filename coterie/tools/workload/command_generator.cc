@@ -6,6 +6,7 @@
 #include <set>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/base/digest.h"
 
@@ -30,9 +31,7 @@ bool has_type(std::string_view group) {
          group != "coterie";
 }
 
-bool contains(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
-}
+bool contains(std::string_view text, std::string_view part) { return text.contains(part); }
 
 bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
   return std::ranges::find(words, word) != words.end();
@@ -40,9 +39,7 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> wo
 
 // The parts of a braced list are drawn in their order with every compiler; operands of + are not.
 std::string concatenated(std::initializer_list<std::string> parts) {
-  std::string text;
-  for (const std::string& part : parts) text += part;
-  return text;
+  return fmt::format("{}", fmt::join(parts, ""));
 }
 
 std::string upper(std::string_view word) {

@@ -2,6 +2,7 @@
 #include "coterie/tools/workload/conversation.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include <fmt/format.h>
 
@@ -189,10 +190,8 @@ checker::Value as_text(const resp::Value& value) {
 }
 
 checker::Value as_list(const resp::Value& value) {
-  std::vector<checker::Value> list;
-  list.reserve(value.elements.size());
-  for (const resp::Value& element : value.elements) list.push_back(as_text(element));
-  return checker::Value::of(std::move(list));
+  return checker::Value::of(value.elements | std::views::transform(as_text) |
+                            std::ranges::to<std::vector>());
 }
 
 checker::Value as_done(const resp::Value&) { return checker::Value::of(std::string("OK")); }

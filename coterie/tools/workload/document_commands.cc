@@ -1,6 +1,7 @@
 // See document_commands.h. No expression draws twice, because compilers order operands differently.
 #include "coterie/tools/workload/document_commands.h"
 
+#include <ranges>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -91,11 +92,8 @@ std::vector<std::string> draw_document_command(Random& random) {
           : any_of(random, {"COPY k k REPLACE", "COPY k k REPLACE", "RENAME k k", "PEXPIRE k ms",
                             "PTTL k", "TYPE k", "GET k", "SET k text NX PX 100"});
   std::vector<std::string> words;
-  for (size_t at = 0; at < form.size();) {
-    const std::string_view word = std::string_view(form).substr(at, form.find(' ', at) - at);
-    words.push_back(draw_argument(random, word));
-    at += word.size() + 1;
-  }
+  for (const auto word : std::views::split(form, ' '))
+    words.push_back(draw_argument(random, std::string_view(word)));
   return words;
 }
 

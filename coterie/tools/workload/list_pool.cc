@@ -1,6 +1,8 @@
 // See list_pool.h.
 #include "coterie/tools/workload/list_pool.h"
 
+#include <ranges>
+
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
@@ -47,10 +49,7 @@ std::optional<ListPool::Chore> ListPool::take_chore() {
 }
 
 std::vector<ListPool::List> ListPool::unread() const {
-  std::vector<List> lists;
-  lists.reserve(unread_.size());
-  for (const auto& [list, use] : unread_) lists.push_back(list);
-  return lists;
+  return unread_ | std::views::keys | std::ranges::to<std::vector>();
 }
 
 }  // namespace coterie::workload

@@ -2,6 +2,7 @@
 #include "coterie/tools/workload/model.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include <fmt/format.h>
 
@@ -31,9 +32,7 @@ std::string shortened(std::string whole, size_t most) {
 }
 
 Words words_of(const Reply& reply) {
-  Words words;
-  for (const Reply& one : reply.elements) words.push_back(one.text);
-  return words;
+  return reply.elements | std::views::transform(&Reply::text) | std::ranges::to<Words>();
 }
 
 Stream read_stream(const Reply& full) {
@@ -161,8 +160,6 @@ std::optional<Item> read_item(const Reader& reader, const Key& key) {
     item.deadline_ms = deadline_ms;
   return item;
 }
-
-bool knows(const std::string& name) { return rules().contains(name); }
 
 std::string describe(const Command& command) {
   std::string all = command.name;

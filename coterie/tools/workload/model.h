@@ -173,7 +173,4 @@ class Model {
   int64_t now_ms_ = 0;
 };
 
-// Whether the model has a rule for the command, with some of its options at least.
-bool knows(const std::string& name);
-
 }  // namespace coterie::workload::model

@@ -7,6 +7,7 @@
 #include <charconv>
 #include <cmath>
 #include <cstdlib>
+#include <ranges>
 
 #include <fmt/format.h>
 
@@ -88,9 +89,7 @@ Reply real(double value, double tolerance) {
 }
 
 Reply texts(const Words& words) {
-  Replies elements;
-  for (const std::string& word : words) elements.push_back(text(word));
-  return array(std::move(elements));
+  return array(words | std::views::transform(text) | std::ranges::to<Replies>());
 }
 
 bool matches(const Reply& expected, const Reply& reply) {
@@ -291,11 +290,8 @@ void Call::finish(Change::Cause cause) {
 }
 
 void add_rules(Rules& rules, std::string_view names, Reply (*rule)(Call&)) {
-  while (!names.empty()) {
-    const std::string_view name = names.substr(0, names.find(' '));
-    rules[std::string(name)] = rule;
-    names.remove_prefix(std::min(name.size() + 1, names.size()));
-  }
+  for (const auto name : std::views::split(names, ' '))
+    rules[std::string(std::string_view(name))] = rule;
 }
 
 }  // namespace coterie::workload::model

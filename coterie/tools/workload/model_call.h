@@ -28,10 +28,7 @@ Reply in_any_order(Reply all);
 Reply pairs_in_any_order(Reply all);
 template <class Number>
 Reply integer(Number value) {
-  Reply reply;
-  reply.kind = Reply::Kind::integer;
-  reply.integer = static_cast<int64_t>(value);
-  return reply;
+  return {Reply::Kind::integer, static_cast<int64_t>(value), {}, {}};
 }
 bool matches(const Reply& expected, const Reply& reply);
 // Of a flat list of names and values; a null if there is no such name.
@@ -67,9 +64,7 @@ class Call {
   bool waiting = false;  // the store lets the command wait
 
   bool is(std::string_view name) const { return command.name == name; }
-  bool name_has(std::string_view part) const {
-    return command.name.find(part) != std::string::npos;
-  }
+  bool name_has(std::string_view part) const { return command.name.contains(part); }
 
   size_t left() const { return command.args.size() - at_; }
   const std::string& word();
