@@ -38,12 +38,6 @@ LogOptions options_with(std::shared_ptr<const Keyring> keys) {
   return {.segment_bytes = 8192, .keys = std::move(keys)};
 }
 
-Files files_on(const sim::SimDisk& disk) {
-  Files files;
-  for (const std::string& name : disk.names()) files[name] = disk.content(name);
-  return files;
-}
-
 // Adds the polynomial of CRC32C: no checksum notices that, over the ciphertext or the plaintext.
 void forge(std::string& bytes, size_t offset) {
   for (const char byte : {'\xf1', '\x76', '\xec', '\x05', '\x01'}) bytes[offset++] ^= byte;
@@ -70,10 +64,7 @@ class EncryptedLog : public ::testing::Test {
     log.found(identity_of(1));
     log.write(HardState{Term(1), {}, false}, {});
     log.run_until_idle();
-    for (size_t i = 0; i < std::size(batches); ++i) {
-      log.append(1, user_data);
-      log.run_until_idle();
-    }
+    log.fill(std::size(batches), user_data, 1);
   }
   void SetUp() override {
     fill(disk, keys);
@@ -141,8 +132,7 @@ TEST_F(EncryptedLog, TwoDamagedCopiesOfTheKeyAreDamage) {
 TEST_F(EncryptedLog, ARecordInClearIsNotAccepted) {
   BatchBuilder batch(1, replica_of(1), batches[2]);
   batch.add(RecordKind::entry, entry_of(3, 1, "planted").bytes);
-  std::string bytes;
-  for (const Payload& part : batch.take()) bytes += part.view();
+  const std::string bytes = joined(batch.take());
   files[first_segment].replace(batches[2], bytes.size(), bytes);
   EXPECT_EQ(bodies(recovered().entries), std::vector(2, user_data));
 }

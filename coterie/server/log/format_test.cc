@@ -10,6 +10,7 @@
 #include "coterie/base/crc32c.h"
 #include "coterie/base/entry.h"
 #include "coterie/base/test_paths.h"
+#include "coterie/base/text/escaping.h"
 #include "coterie/server/log/backlog_format.h"
 #include "coterie/server/log/identity_format.h"
 #include "coterie/server/log/log_test_util.h"
@@ -20,15 +21,6 @@
 
 namespace coterie::store::testing {
 namespace {
-
-std::string hex(std::string_view bytes) {
-  std::string text;
-  for (size_t i = 0; i < bytes.size(); ++i) {
-    text += i == 0 ? "    " : i % 16 == 0 ? "\n    " : " ";
-    text += fmt::format("{:02x}", static_cast<unsigned char>(bytes[i]));
-  }
-  return text;
-}
 
 // The indented bytes behind the line that begins with **title** in docs/formats/<page>.md.
 std::string example(const std::string& page, const std::string& title) {
@@ -54,13 +46,7 @@ std::string example(const std::string& page, const std::string& title) {
 
 // The example is what this program writes.
 void expect_written(const std::string& page, const std::string& title, std::string_view written) {
-  EXPECT_EQ(hex(example(page, title)), hex(written)) << page << ".md, " << title;
-}
-
-std::string joined(const std::vector<Payload>& parts) {
-  std::string bytes;
-  for (const Payload& part : parts) bytes += part.view();
-  return bytes;
+  EXPECT_EQ(in_hex(example(page, title)), in_hex(written)) << page << ".md, " << title;
 }
 
 std::string without_zeros(std::string bytes) {
@@ -190,11 +176,7 @@ TEST(Format, Batches) {
 
 TEST(Format, Snapshot) {
   sim::SimDisk disk(1);
-  SnapshotWriter writer(disk, {Index(7), Term(3), "m", 0});
-  writer.append(Payload::copy_of("hello"));
-  writer.finish([](const Result<SnapshotFile>& done) { EXPECT_TRUE(done); });
-  disk.run_completions();
-  expect_written("snapshot", "snapshot", disk.content(snapshot_name(Index(7))));
+  expect_written("snapshot", "snapshot", put_snapshot(disk, {Index(7), Term(3), "m", 0}, "hello"));
   const auto about = check_snapshot(example("snapshot", "snapshot"));
   ASSERT_TRUE(about);
   EXPECT_EQ(about->index, Index(7));
@@ -222,16 +204,9 @@ TEST(Format, Names) {
 }
 
 TEST(Format, OtherVersionsAreRefusedWithAHint) {
-  const auto with_version = [](std::string bytes, auto fix) {
-    bytes[8] = 5;
-    fix(bytes);
-    return bytes;
-  };
-  const std::string header =
-      with_version(encode_segment_header({2, cluster(), replica(), 8192}).text(), [](auto& bytes) {
-        store_le(bytes.data() + 12, crc32c(std::string_view(bytes).substr(16, 48),
-                                           crc32c(std::string_view(bytes).substr(0, 12))));
-      });
+  std::string header = encode_segment_header({2, cluster(), replica(), 8192}).text();
+  header[8] = 5;
+  store_le(header.data() + 12, crc32c(header.substr(16, 48), crc32c(header.substr(0, 12))));
   const auto decoded = decode_segment_header(header);
   ASSERT_FALSE(decoded);
   EXPECT_EQ(decoded.error().fault, Fault::invalid);

@@ -13,13 +13,10 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-const LogOptions small{.segment_bytes = 8192};
-
-Result<void> write_identity(sim::SimDisk& disk, OpenedLog& opened,
-                            const ReplicaIdentity& identity) {
+Result<void> write_identity(OpenedLog& opened, const ReplicaIdentity& identity) {
   std::optional<Result<void>> result;
   opened.log().write_identity(identity, [&](Result<void> done) { result = std::move(done); });
-  disk.run_completions();
+  opened.disk.run_completions();
   return result ? *std::move(result) : Result<void>(fail(Fault::timed_out, "no answer"));
 }
 
@@ -28,23 +25,17 @@ TEST(ReplicaIdentity, AreWrittenAgainWhenTheClusterIsFounded) {
   ReplicaIdentity identity = identity_of(1);
   identity.cluster = {};
   identity.bootstrap.clear();
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity);
-  }
-  disk.crash();
-  {
-    OpenedLog opened(disk, small);
-    ASSERT_TRUE(opened.recovery->identity);
-    EXPECT_FALSE(opened.recovery->identity->cluster);
-    // At once, before what was found is settled.
-    EXPECT_TRUE(write_identity(disk, opened, identity_of(1)));
-    opened.append(0, "a");
-    opened.run_until_idle();
-    EXPECT_THAT(opened.durable, ElementsAre(1));
-  }
-  disk.crash({.survival = sim::Survival::none});
   OpenedLog opened(disk, small);
+  opened.found(identity);
+  opened.restart();
+  ASSERT_TRUE(opened.recovery->identity);
+  EXPECT_FALSE(opened.recovery->identity->cluster);
+  // At once, before what was found is settled.
+  EXPECT_TRUE(write_identity(opened, identity_of(1)));
+  opened.append(0, "a");
+  opened.run_until_idle();
+  EXPECT_THAT(opened.durable, ElementsAre(1));
+  opened.restart(power_loss);
   EXPECT_EQ(opened.recovery->identity->cluster, identity_of(1).cluster);
   EXPECT_EQ(opened.recovery->identity->bootstrap, "bootstrap record");
   EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("a"));
@@ -52,34 +43,26 @@ TEST(ReplicaIdentity, AreWrittenAgainWhenTheClusterIsFounded) {
 
 TEST(ReplicaIdentity, OfAnotherReplicaClearTheDirectory) {
   for (const bool at_once : {true, false}) {
-    sim::SimDisk disk(1);
-    {
-      OpenedLog opened(disk, small);
-      opened.found(identity_of(1));
-      opened.write(HardState{Term(7), replica_of(1), false}, {});
-      for (int i = 0; i < 20; ++i) opened.append(7, std::string(900, 'x'));
-      opened.run_until_idle();
-    }
-    disk.create("stranger", 5, [](Result<void>) {});
-    disk.run_completions();
-    disk.crash();
-    {
-      OpenedLog opened(disk, small);
-      ASSERT_EQ(opened.recovery->entries.size(), 20u);
-      if (!at_once) opened.run_until_idle();
-      EXPECT_TRUE(write_identity(disk, opened, identity_of(2)));
-      opened.log().write(100, HardState{Term(1), {}, false}, {entry_of(1, 1, "new")});
-      opened.run_until_idle();
-      EXPECT_THAT(opened.durable, ElementsAre(100));
-    }
-    disk.crash();
-    OpenedLog opened(disk, small);
+    NewLog opened(small);
+    opened.write(HardState{Term(7), replica_of(1), false}, {});
+    for (int i = 0; i < 20; ++i) opened.append(7, std::string(900, 'x'));
+    opened.run_until_idle();
+    opened.disk.create("stranger", 5, [](Result<void>) {});
+    opened.disk.run_completions();
+    opened.restart();
+    ASSERT_EQ(opened.recovery->entries.size(), 20u);
+    if (!at_once) opened.run_until_idle();
+    EXPECT_TRUE(write_identity(opened, identity_of(2)));
+    opened.log().write(100, HardState{Term(1), {}, false}, {entry_of(1, 1, "new")});
+    opened.run_until_idle();
+    EXPECT_THAT(opened.durable, ElementsAre(100));
+    opened.restart();
     EXPECT_EQ(opened.recovery->identity->replica, replica_of(2));
     EXPECT_EQ(opened.recovery->hard_state.term, Term(1));
     EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("new"));
     EXPECT_THAT(opened.recovery->notes, IsEmpty());
-    EXPECT_TRUE(disk.exists("stranger"));
-    EXPECT_LT(disk.used_bytes(), 40'000u);
+    EXPECT_TRUE(opened.disk.exists("stranger"));
+    EXPECT_LT(opened.disk.used_bytes(), 40'000u);
   }
 }
 
@@ -129,32 +112,24 @@ TEST(ReplicaIdentity, AChangeOfReplicaIsAllOrNothing) {
 }
 
 TEST(ReplicaIdentity, OfTheReplicaThatLostItsVoteKeepTheData) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    opened.write(HardState{Term(7), replica_of(1), false}, {});
-    for (int i = 0; i < 20; ++i) opened.append(6, std::string(900, 'x'));
-    opened.run_until_idle();
-  }
-  disk.flip_bit("state", 20, 1);
-  disk.flip_bit("state", 4096 + 20, 1);
-  disk.crash();
-  {
-    OpenedLog opened(disk, small);
-    EXPECT_FALSE(opened.recovery->identity);
-    ASSERT_TRUE(opened.recovery->former);
-    EXPECT_EQ(opened.recovery->former->replica, replica_of(1));
-    EXPECT_EQ(opened.recovery->entries.size(), 20u);
-    EXPECT_EQ(opened.recovery->hard_state.term, Term(6));
-    opened.run_until_idle();  // touches nothing
-    EXPECT_EQ(disk.counters().submitted, disk.counters().completed);
-    ReplicaIdentity identity = *opened.recovery->former;
-    identity.cluster.high = 99;
-    EXPECT_TRUE(write_identity(disk, opened, identity));
-  }
-  disk.crash();
-  OpenedLog opened(disk, small);
+  NewLog opened(small);
+  opened.write(HardState{Term(7), replica_of(1), false}, {});
+  for (int i = 0; i < 20; ++i) opened.append(6, std::string(900, 'x'));
+  opened.run_until_idle();
+  opened.disk.flip_bit("state", 20, 1);
+  opened.disk.flip_bit("state", 4096 + 20, 1);
+  opened.restart();
+  EXPECT_FALSE(opened.recovery->identity);
+  ASSERT_TRUE(opened.recovery->former);
+  EXPECT_EQ(opened.recovery->former->replica, replica_of(1));
+  EXPECT_EQ(opened.recovery->entries.size(), 20u);
+  EXPECT_EQ(opened.recovery->hard_state.term, Term(6));
+  opened.run_until_idle();  // touches nothing
+  EXPECT_EQ(opened.disk.counters().submitted, opened.disk.counters().completed);
+  ReplicaIdentity identity = *opened.recovery->former;
+  identity.cluster.high = 99;
+  EXPECT_TRUE(write_identity(opened, identity));
+  opened.restart();
   ASSERT_TRUE(opened.recovery->identity);
   EXPECT_EQ(opened.recovery->identity->cluster.high, 99u);
   EXPECT_EQ(opened.recovery->entries.size(), 20u);
@@ -189,11 +164,11 @@ TEST(ReplicaIdentity, TooLargeAFoundingRecordIsRefused) {
   OpenedLog opened(disk, small);
   ReplicaIdentity identity = identity_of(1);
   identity.bootstrap = std::string(bootstrap_bytes_max + 1, 'f');
-  const auto refused = write_identity(disk, opened, identity);
+  const auto refused = write_identity(opened, identity);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().fault, Fault::invalid);
   identity.bootstrap.pop_back();
-  EXPECT_TRUE(write_identity(disk, opened, identity));
+  EXPECT_TRUE(write_identity(opened, identity));
 }
 
 }  // namespace

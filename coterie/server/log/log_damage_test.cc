@@ -18,23 +18,6 @@
 namespace coterie::store::testing {
 namespace {
 
-Files files_of(sim::SimDisk& disk) {
-  Files files;
-  disk.crash();  // so that it may be listed
-  const auto list = disk.list();
-  for (const world::FileInfo& file : *list) files[file.name] = disk.content(file.name);
-  return files;
-}
-
-void write_snapshot(sim::SimDisk& disk, const SnapshotFile& about, const std::string& body) {
-  SnapshotWriter writer(disk, about);
-  writer.append(Payload::copy_of(body));
-  bool done = false;
-  writer.finish([&](const Result<SnapshotFile>& file) { done = file.has_value(); });
-  disk.run_completions();
-  ASSERT_TRUE(done);
-}
-
 // A directory as a replica leaves it, and what must be in it.
 struct Directory {
   Files files;
@@ -45,50 +28,47 @@ struct Directory {
   bool closed = false;
 };
 
-const LogOptions small{.segment_bytes = 8192};
-
 // Thirty entries in batches over several segments, with a suffix replaced on the way.
 Directory make_directory(bool closed, bool with_snapshot) {
   sim::SimDisk disk(7);
   Directory made;
   made.closed = closed;
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(3));
-    made.hard_state = {Term(2), replica_of(3), false};
-    opened.write(made.hard_state, {});
+  OpenedLog opened(disk, small);
+  opened.found(identity_of(3));
+  made.hard_state = {Term(2), replica_of(3), false};
+  opened.write(made.hard_state, {});
+  opened.run_until_idle();
+  const auto put = [&](uint64_t from, uint64_t count, uint64_t term, size_t bytes) {
+    made.replaced.insert(made.replaced.end(),
+                         made.entries.begin() + static_cast<ptrdiff_t>(from - 1),
+                         made.entries.end());
+    made.entries.resize(from - 1);
+    made.last_batch.clear();
+    std::vector<Entry> batch;
+    for (uint64_t i = from; i < from + count; ++i) {
+      batch.push_back(entry_of(i, term, std::to_string(i) + std::string(bytes, 'x')));
+      made.last_batch.insert(i);
+    }
+    made.entries.insert(made.entries.end(), batch.begin(), batch.end());
+    opened.write(std::nullopt, batch);
     opened.run_until_idle();
-    const auto put = [&](uint64_t from, uint64_t count, uint64_t term, size_t bytes) {
-      made.replaced.insert(made.replaced.end(),
-                           made.entries.begin() + static_cast<ptrdiff_t>(from - 1),
-                           made.entries.end());
-      made.entries.resize(from - 1);
-      made.last_batch.clear();
-      std::vector<Entry> batch;
-      for (uint64_t i = from; i < from + count; ++i) {
-        batch.push_back(entry_of(i, term, std::to_string(i) + std::string(bytes, 'x')));
-        made.last_batch.insert(i);
-      }
-      made.entries.insert(made.entries.end(), batch.begin(), batch.end());
-      opened.write(std::nullopt, batch);
-      opened.run_until_idle();
-    };
-    put(1, 4, 1, 300);
-    put(5, 1, 1, 1500);
-    put(6, 5, 1, 400);
-    put(8, 6, 2, 500);  // replaces 8 to 10
-    put(14, 3, 2, 900);
-    put(17, 10, 2, 100);
-    put(27, 2, 2, 700);
-    put(29, 2, 2, 50);
-    if (with_snapshot) {
-      write_snapshot(disk, {Index(12), Term(2), "membership", 0}, std::string(3'000, 's'));
-    }
-    if (closed) {
-      EXPECT_TRUE(opened.close());
-    }
+  };
+  put(1, 4, 1, 300);
+  put(5, 1, 1, 1500);
+  put(6, 5, 1, 400);
+  put(8, 6, 2, 500);  // replaces 8 to 10
+  put(14, 3, 2, 900);
+  put(17, 10, 2, 100);
+  put(27, 2, 2, 700);
+  put(29, 2, 2, 50);
+  if (with_snapshot) {
+    put_snapshot(disk, {Index(12), Term(2), "membership", 0}, std::string(3'000, 's'));
   }
-  made.files = files_of(disk);
+  if (closed) {
+    EXPECT_TRUE(opened.close());
+  }
+  opened.crash();
+  made.files = files_on(disk);
   return made;
 }
 
@@ -251,20 +231,19 @@ TEST(LogMisdirected, WritesAreFound) {
     made.hard_state.term = Term(1);
     const uint64_t writes = 4 + random.below(20);
     const uint64_t misdirected = random.below(writes);
-    {
-      OpenedLog opened(disk, {.segment_bytes = 16384});
-      opened.found(identity_of(3));
-      opened.write(made.hard_state, {});
+    OpenedLog opened(disk, {.segment_bytes = 16384});
+    opened.found(identity_of(3));
+    opened.write(made.hard_state, {});
+    opened.run_until_idle();
+    for (uint64_t i = 0; i < writes; ++i) {
+      if (i == misdirected) disk.misdirect_next_write(".log");
+      made.entries.push_back(entry_of(i + 1, 1, std::string(random.below(1200), 'x')));
+      made.last_batch = {i + 1};
+      opened.write(std::nullopt, {made.entries.back()});
       opened.run_until_idle();
-      for (uint64_t i = 0; i < writes; ++i) {
-        if (i == misdirected) disk.misdirect_next_write(".log");
-        made.entries.push_back(entry_of(i + 1, 1, std::string(random.below(1200), 'x')));
-        made.last_batch = {i + 1};
-        opened.write(std::nullopt, {made.entries.back()});
-        opened.run_until_idle();
-      }
     }
-    made.files = files_of(disk);
+    opened.crash();
+    made.files = files_on(disk);
     expect_honest(made, made.files);
     const bool found = recover(made.files)->recovery.hard_state.damaged;
     damaged += found ? 1 : 0;
@@ -299,33 +278,27 @@ TEST_P(LogDamage, IsKeptInTheStateUntilRepaired) {
   }
   ASSERT_FALSE(victim.empty());
   HardState repaired = made_.hard_state;
-  {
-    OpenedLog opened(disk, small);
-    ASSERT_TRUE(opened.recovery->identity);
-    EXPECT_TRUE(opened.recovery->hard_state.damaged);
-    ASSERT_EQ(opened.recovery->entries.back().index, Index(19));
-    opened.run_until_idle();
-    EXPECT_TRUE(opened.log().recovered_is_durable());
-  }
-  disk.crash({.survival = sim::Survival::none});
-  {
-    OpenedLog opened(disk, small);
-    EXPECT_TRUE(opened.recovery->hard_state.damaged);
-    ASSERT_EQ(opened.recovery->entries.back().index, Index(19));
-    opened.run_until_idle();
-    // A leader brings back what was lost.
-    for (uint64_t index = 20; index <= 31; ++index) {
-      opened.write(std::nullopt, {entry_of(index, 3, "again")});
-      if (index == 20) opened.write(HardState{Term(3), {}, true}, {});
-    }
-    opened.run_until_idle();
-    repaired = {Term(3), {}, false};
-    opened.write(repaired, {});
-    opened.run_until_idle();
-    EXPECT_FALSE(opened.failure);
-  }
-  disk.crash({.survival = sim::Survival::none});
   OpenedLog opened(disk, small);
+  ASSERT_TRUE(opened.recovery->identity);
+  EXPECT_TRUE(opened.recovery->hard_state.damaged);
+  ASSERT_EQ(opened.recovery->entries.back().index, Index(19));
+  opened.run_until_idle();
+  EXPECT_TRUE(opened.log().recovered_is_durable());
+  opened.restart(power_loss);
+  EXPECT_TRUE(opened.recovery->hard_state.damaged);
+  ASSERT_EQ(opened.recovery->entries.back().index, Index(19));
+  opened.run_until_idle();
+  // A leader brings back what was lost.
+  for (uint64_t index = 20; index <= 31; ++index) {
+    opened.write(std::nullopt, {entry_of(index, 3, "again")});
+    if (index == 20) opened.write(HardState{Term(3), {}, true}, {});
+  }
+  opened.run_until_idle();
+  repaired = {Term(3), {}, false};
+  opened.write(repaired, {});
+  opened.run_until_idle();
+  EXPECT_FALSE(opened.failure);
+  opened.restart(power_loss);
   EXPECT_EQ(opened.recovery->hard_state, repaired);
   EXPECT_EQ(opened.recovery->entries.back().index, Index(31));
   EXPECT_THAT(opened.recovery->notes, ::testing::IsEmpty());

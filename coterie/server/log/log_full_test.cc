@@ -12,27 +12,17 @@ namespace {
 
 using ::testing::ElementsAre;
 
-const LogOptions small{.segment_bytes = 8192};
-
-// Appends entries of a kibibyte, a turn each, until writes wait.
-void fill(OpenedLog& opened, size_t turns) {
-  for (size_t i = 0; i < turns; ++i) {
-    opened.append(0, std::string(1000, 'x'));
-    opened.run_until_idle();
-  }
-}
+const std::string kibibyte(1000, 'x');
 
 TEST(LogFull, SaysSoBeforeWritesWait) {
-  sim::SimDisk disk(1);
-  OpenedLog opened(disk, small);
-  opened.found(identity_of(1));
-  fill(opened, 1);
+  NewLog opened(small);
+  opened.fill(1, kibibyte);
   EXPECT_FALSE(opened.log().full());
-  disk.set_capacity(disk.used_bytes());
+  opened.disk.set_capacity(opened.disk.used_bytes());
   size_t written = opened.durable.size();
   // The segment in use and the prepared one still take entries.
   while (!opened.log().full()) {
-    fill(opened, 1);
+    opened.fill(1, kibibyte);
     ASSERT_EQ(opened.durable.size(), ++written);
   }
   EXPECT_GE(written, 4u);
@@ -44,137 +34,103 @@ TEST(LogFull, SaysSoBeforeWritesWait) {
 }
 
 TEST(LogFull, KeepsWhatWasRefusedAndHeals) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    fill(opened, 1);
-    disk.set_capacity(disk.used_bytes());
-    fill(opened, 20);
-    EXPECT_TRUE(opened.log().full());
-    EXPECT_FALSE(opened.failure);
-    EXPECT_LT(opened.durable.size(), 15u);
-    const size_t before = opened.durable.size();
-    disk.set_capacity(1 << 20);
-    for (int i = 0; i < 10; ++i) {
-      opened.pass(200);
-      opened.run_until_idle();
-    }
-    EXPECT_FALSE(opened.log().full());
-    EXPECT_GT(opened.durable.size(), before);
-    EXPECT_EQ(opened.durable.back(), 21u);
-    EXPECT_TRUE(std::is_sorted(opened.durable.begin(), opened.durable.end()));
-  }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk, small);
+  NewLog opened(small);
+  opened.fill(1, kibibyte);
+  opened.disk.set_capacity(opened.disk.used_bytes());
+  opened.fill(20, kibibyte);
+  EXPECT_TRUE(opened.log().full());
+  EXPECT_FALSE(opened.failure);
+  EXPECT_LT(opened.durable.size(), 15u);
+  const size_t before = opened.durable.size();
+  opened.disk.set_capacity(1 << 20);
+  opened.wait(200, 10);
+  EXPECT_FALSE(opened.log().full());
+  EXPECT_GT(opened.durable.size(), before);
+  EXPECT_EQ(opened.durable.back(), 21u);
+  EXPECT_TRUE(std::is_sorted(opened.durable.begin(), opened.durable.end()));
+  opened.restart(power_loss);
   EXPECT_EQ(opened.recovery->entries.size(), 21u);
 }
 
 TEST(LogFull, IsNotAskedAllTheTime) {
-  sim::SimDisk disk(1);
-  OpenedLog opened(disk, small);
-  opened.found(identity_of(1));
-  fill(opened, 1);
-  disk.set_capacity(disk.used_bytes());
-  fill(opened, 20);
+  NewLog opened(small);
+  opened.fill(1, kibibyte);
+  opened.disk.set_capacity(opened.disk.used_bytes());
+  opened.fill(20, kibibyte);
   ASSERT_TRUE(opened.log().full());
-  const auto before = disk.counters();
+  const auto before = opened.disk.counters();
   for (int i = 0; i < 100; ++i) {  // a millisecond each
     opened.flush();
-    disk.run_completions();
+    opened.disk.run_completions();
   }
-  EXPECT_LE(disk.counters().submitted - before.submitted, 2u);
+  EXPECT_LE(opened.disk.counters().submitted - before.submitted, 2u);
 }
 
 TEST(LogFull, NeverHoldsUpTermAndVote) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    fill(opened, 1);
-    disk.set_capacity(disk.used_bytes());
-    while (!opened.log().full()) fill(opened, 1);
-    const uint64_t number = opened.write(HardState{Term(9), replica_of(4), false}, {});
-    opened.run_until_idle();
-    EXPECT_EQ(opened.durable.back(), number);
-  }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk, small);
+  NewLog opened(small);
+  opened.fill(1, kibibyte);
+  opened.disk.set_capacity(opened.disk.used_bytes());
+  while (!opened.log().full()) opened.fill(1, kibibyte);
+  const uint64_t number = opened.write(HardState{Term(9), replica_of(4), false}, {});
+  opened.run_until_idle();
+  EXPECT_EQ(opened.durable.back(), number);
+  opened.restart(power_loss);
   EXPECT_EQ(opened.recovery->hard_state, (HardState{Term(9), replica_of(4), false}));
 }
 
 TEST(LogFull, CompactionHeals) {
-  sim::SimDisk disk(1);
-  OpenedLog opened(disk, small);
-  opened.found(identity_of(1));
-  fill(opened, 30);
-  disk.set_capacity(disk.used_bytes());
-  fill(opened, 20);
+  NewLog opened(small);
+  opened.fill(30, kibibyte);
+  opened.disk.set_capacity(opened.disk.used_bytes());
+  opened.fill(20, kibibyte);
   ASSERT_TRUE(opened.log().full());
   const uint64_t last = opened.durable.back();
   opened.log().compact(Index(20));  // a snapshot went to another disk, say
-  disk.run_completions();
-  for (int i = 0; i < 5; ++i) {
-    opened.pass(200);
-    opened.run_until_idle();
-  }
+  opened.disk.run_completions();
+  opened.wait(200, 5);
   EXPECT_GT(opened.durable.back(), last);
 }
 
 TEST(LogFull, LargeEntryWaitsForItsSegment) {
-  sim::SimDisk disk(1);
-  OpenedLog opened(disk, small);
-  opened.found(identity_of(1));
-  fill(opened, 1);
-  disk.set_capacity(disk.used_bytes() + 20'000);
+  NewLog opened(small);
+  opened.fill(1, kibibyte);
+  opened.disk.set_capacity(opened.disk.used_bytes() + 20'000);
   opened.append(0, std::string(100'000, 'L'));
   opened.append(0, "behind it");
   opened.run_until_idle();
   EXPECT_TRUE(opened.log().full());
   EXPECT_THAT(opened.durable, ElementsAre(1));
-  disk.set_capacity(1 << 20);
-  opened.pass(300);
-  opened.run_until_idle();
-  opened.pass(300);
-  opened.run_until_idle();
+  opened.disk.set_capacity(1 << 20);
+  opened.wait(300, 2);
   EXPECT_FALSE(opened.log().full());
   EXPECT_EQ(opened.durable.back(), 3u);
 }
 
 // A disk that says no to a write in a file of full size, as one that copies on write may.
 TEST(LogFull, RefusedWritesAreTriedAgainInOrder) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    fill(opened, 1);
-    disk.fail_next(sim::DiskOperation::write, Fault::no_space, 5);
-    opened.write(HardState{Term(2), replica_of(1), false}, {entry_of(2, 2, "two")});
-    opened.run_until_idle();
-    EXPECT_TRUE(opened.log().full());
-    EXPECT_THAT(opened.durable, ElementsAre(1));
-    for (int i = 0; i < 20; ++i) {
-      opened.append(2, "more");
-      opened.pass(200);
-      opened.run_until_idle();
-    }
-    EXPECT_FALSE(opened.log().full());
-    EXPECT_FALSE(opened.failure);
-    EXPECT_EQ(opened.durable.back(), 22u);
-    disk.fail_next(sim::DiskOperation::write, Fault::no_space, 2);
-    opened.append(2, "refused in the log");
-    opened.run_until_idle();
-    EXPECT_TRUE(opened.log().full());
-    EXPECT_EQ(opened.durable.back(), 22u);
-    for (int i = 0; i < 4; ++i) {
-      opened.pass(200);
-      opened.run_until_idle();
-    }
-    EXPECT_FALSE(opened.log().full());
-    EXPECT_EQ(opened.durable.back(), 23u);
+  NewLog opened(small);
+  opened.fill(1, kibibyte);
+  opened.disk.fail_next(sim::DiskOperation::write, Fault::no_space, 5);
+  opened.write(HardState{Term(2), replica_of(1), false}, {entry_of(2, 2, "two")});
+  opened.run_until_idle();
+  EXPECT_TRUE(opened.log().full());
+  EXPECT_THAT(opened.durable, ElementsAre(1));
+  for (int i = 0; i < 20; ++i) {
+    opened.append(2, "more");
+    opened.wait(200);
   }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk, small);
+  EXPECT_FALSE(opened.log().full());
+  EXPECT_FALSE(opened.failure);
+  EXPECT_EQ(opened.durable.back(), 22u);
+  opened.disk.fail_next(sim::DiskOperation::write, Fault::no_space, 2);
+  opened.append(2, "refused in the log");
+  opened.run_until_idle();
+  EXPECT_TRUE(opened.log().full());
+  EXPECT_EQ(opened.durable.back(), 22u);
+  opened.wait(200, 4);
+  EXPECT_FALSE(opened.log().full());
+  EXPECT_EQ(opened.durable.back(), 23u);
+  opened.restart(power_loss);
   EXPECT_EQ(opened.recovery->entries.size(), 23u);
   EXPECT_EQ(opened.recovery->hard_state.term, Term(2));
 }
@@ -212,10 +168,7 @@ TEST(LogFull, CrashesOnAFullDiskLoseNothing) {
     Random random(seed);
     sim::SimDisk disk(seed);
     uint64_t durable = 0;
-    {
-      OpenedLog opened(disk, small);
-      opened.found(identity_of(1));
-    }
+    OpenedLog(disk, small).found(identity_of(1));
     for (int start = 0; start < 6; ++start) {
       OpenedLog opened(disk, small);
       ASSERT_TRUE(opened.recovery->identity);

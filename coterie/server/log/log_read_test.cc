@@ -10,24 +10,19 @@ namespace {
 
 class ReadBack : public ::testing::Test {
  protected:
-  void SetUp() override {
-    opened->found(identity_of(1));
-    opened->write(HardState{Term(9), {}, false}, {});
-  }
+  void SetUp() override { opened.write(HardState{Term(9), {}, false}, {}); }
   void append(int count, size_t bytes) {
-    for (int i = 0; i < count; ++i) opened->append(1, std::string(bytes, 'x'));
-    opened->run_until_idle();
+    for (int i = 0; i < count; ++i) opened.append(1, std::string(bytes, 'x'));
+    opened.run_until_idle();
   }
   void restart() {
-    opened.reset();
-    disk.crash();
-    opened.emplace(disk, options);
-    opened->run_until_idle();
+    opened.restart();
+    opened.run_until_idle();
   }
   void begin_read(uint64_t first, uint64_t last, uint64_t bytes) {
     result = fail(Fault::timed_out, "not completed");
-    opened->log().read(Index(first), Index(last), bytes,
-                       [this](Result<std::vector<Entry>> read) { result = std::move(read); });
+    opened.log().read(Index(first), Index(last), bytes,
+                      [this](Result<std::vector<Entry>> read) { result = std::move(read); });
   }
   bool read(uint64_t first, uint64_t last, uint64_t bytes = 1u << 20) {
     begin_read(first, last, bytes);
@@ -35,9 +30,9 @@ class ReadBack : public ::testing::Test {
     return result.has_value();
   }
 
-  sim::SimDisk disk{1};
   const LogOptions options{.segment_bytes = 64u << 10};
-  std::optional<OpenedLog> opened{std::in_place, disk, options};
+  NewLog opened{options};
+  sim::SimDisk& disk = opened.disk;
   Result<std::vector<Entry>> result;
 };
 
@@ -54,9 +49,9 @@ TEST_F(ReadBack, GivesWhatWasWrittenLast) {
       batch.push_back(entry_of(model.size() + 1, 1, std::to_string(round) + filler));
       model.push_back(batch.back());
     }
-    opened->write({}, batch);
+    opened.write({}, batch);
     if (random.chance(0.3)) continue;
-    opened->run_until_idle();
+    opened.run_until_idle();
     if (random.chance(0.05)) restart();
     const uint64_t last = model.size() - random.below(std::min<size_t>(model.size(), 5));
     for (uint64_t next = last - random.below(std::min<uint64_t>(last, 60)); next <= last;) {
@@ -73,7 +68,7 @@ TEST_F(ReadBack, IsBoundedAndEndsWithTheLog) {
   EXPECT_EQ(result->size(), 4u);
   ASSERT_FALSE(read(51, 60));
   EXPECT_EQ(result.error().fault, Fault::not_found);
-  const EntryPlaces& places = opened->log().places();
+  const EntryPlaces& places = opened.log().places();
   EXPECT_EQ(places.bytes_between(Index(41), Index(99)), 10 * (1'000 + entry_header_bytes));
   EXPECT_EQ(places.reach_back(Index(50), 3'000), Index(48));
 }
@@ -81,15 +76,15 @@ TEST_F(ReadBack, IsBoundedAndEndsWithTheLog) {
 TEST_F(ReadBack, WhatIsRemovedMeanwhileIsNotFound) {
   append(200, 1'000);
   begin_read(1, 200, 0);
-  opened->log().compact(Index(150));
-  opened->run_until_idle();
+  opened.log().compact(Index(150));
+  opened.run_until_idle();
   ASSERT_FALSE(result);
   EXPECT_EQ(result.error().fault, Fault::not_found);
 
   begin_read(150, 200, 0);
-  opened->append(1, "written after the reset was asked for");
-  opened->log().reset(Index(300));
-  opened->run_until_idle();
+  opened.append(1, "written after the reset was asked for");
+  opened.log().reset(Index(300));
+  opened.run_until_idle();
   ASSERT_FALSE(result);
   EXPECT_EQ(result.error().fault, Fault::not_found);
   EXPECT_FALSE(read(201, 201));
@@ -97,15 +92,15 @@ TEST_F(ReadBack, WhatIsRemovedMeanwhileIsNotFound) {
 
 TEST_F(ReadBack, ALostLastEntryIsNotTakenForATornWrite) {
   append(3, 100);
-  opened->append(1, "the last one");
-  opened->run_until_idle();
+  opened.append(1, "the last one");
+  opened.run_until_idle();
   disk.flip_bit(segment_name(1), disk.content(segment_name(1)).find("the last one"), 0);
   ASSERT_TRUE(read(1, 4));
   EXPECT_EQ(result->size(), 3u);
   ASSERT_FALSE(read(4, 4));
   EXPECT_EQ(result.error().fault, Fault::io);
   restart();
-  EXPECT_TRUE(opened->recovery->hard_state.damaged);
+  EXPECT_TRUE(opened.recovery->hard_state.damaged);
 }
 
 TEST_F(ReadBack, AStartOutlinesWhatItDoesNotLoad) {
@@ -114,12 +109,11 @@ TEST_F(ReadBack, AStartOutlinesWhatItDoesNotLoad) {
     header.kind = EntryKind::membership;
     return make_entry(header, "members");
   };
-  opened->write({}, {entry_of(1, 1, "a"), membership(2), entry_of(3, 1, "sought"),
-                     entry_of(4, 1, "b"), membership(5), entry_of(6, 1, "sought")});
-  opened->write({}, {entry_of(4, 2, "c"), entry_of(5, 2, "d"), entry_of(6, 3, "e")});
-  opened->run_until_idle();
-  opened.reset();
-  disk.crash();
+  opened.write({}, {entry_of(1, 1, "a"), membership(2), entry_of(3, 1, "sought"),
+                    entry_of(4, 1, "b"), membership(5), entry_of(6, 1, "sought")});
+  opened.write({}, {entry_of(4, 2, "c"), entry_of(5, 2, "d"), entry_of(6, 3, "e")});
+  opened.run_until_idle();
+  opened.crash();
   Log log(disk, options, {}, {});
   const auto found =
       log.open(nullptr, {0, [](const Entry& entry) { return entry.body().view() == "sought"; }});

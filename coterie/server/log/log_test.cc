@@ -2,6 +2,8 @@
 // more is asked of the disk than is needed.
 #include "coterie/server/log/log.h"
 
+#include <algorithm>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -16,27 +18,18 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-const LogOptions small{.segment_bytes = 8192};
-
 HardState hard(uint64_t term, uint64_t vote, bool damaged = false) {
   return {Term(term), vote == 0 ? ReplicaId{} : replica_of(vote), damaged};
 }
 
 void snapshot_at(sim::SimDisk& disk, uint64_t index, uint64_t term) {
-  SnapshotWriter writer(disk, {Index(index), Term(term), "membership", 0});
-  writer.append(Payload::copy_of("the state at " + std::to_string(index)));
-  bool done = false;
-  writer.finish([&](const Result<SnapshotFile>& file) { done = file.has_value(); });
-  disk.run_completions();
-  ASSERT_TRUE(done);
+  put_snapshot(disk, {Index(index), Term(term), "membership", 0},
+               "the state at " + std::to_string(index));
 }
 
 size_t segments_on(const sim::SimDisk& disk) {
-  size_t count = 0;
-  for (uint32_t sequence = 1; sequence < 100; ++sequence) {
-    count += disk.exists(segment_name(sequence)) ? 1 : 0;
-  }
-  return count;
+  return static_cast<size_t>(std::ranges::count_if(
+      disk.names(), [](const std::string& name) { return segment_sequence(name).has_value(); }));
 }
 
 TEST(Log, EmptyDirectoryHasNoPapers) {
@@ -51,20 +44,15 @@ TEST(Log, EmptyDirectoryHasNoPapers) {
 }
 
 TEST(Log, KeepsPapersEntriesAndHardState) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk);
-    opened.found(identity_of(1));
-    opened.write(hard(3, 2), {entry_of(1, 3, "one"), entry_of(2, 3, "two")});
-    opened.append(3, "three");
-    opened.flush();
-    EXPECT_THAT(opened.durable, IsEmpty());
-    disk.run_completions();
-    EXPECT_THAT(opened.durable, ElementsAre(2));
-    EXPECT_EQ(opened.log().durable_number(), 2u);
-  }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk);
+  NewLog opened;
+  opened.write(hard(3, 2), {entry_of(1, 3, "one"), entry_of(2, 3, "two")});
+  opened.append(3, "three");
+  opened.flush();
+  EXPECT_THAT(opened.durable, IsEmpty());
+  opened.disk.run_completions();
+  EXPECT_THAT(opened.durable, ElementsAre(2));
+  EXPECT_EQ(opened.log().durable_number(), 2u);
+  opened.restart(power_loss);
   ASSERT_TRUE(opened.recovery);
   ASSERT_TRUE(opened.recovery->identity);
   EXPECT_EQ(opened.recovery->identity->replica, replica_of(1));
@@ -77,76 +65,65 @@ TEST(Log, KeepsPapersEntriesAndHardState) {
 }
 
 TEST(Log, OneWriteForAllOfATurn) {
-  sim::SimDisk disk(1);
-  OpenedLog opened(disk);
-  opened.found(identity_of(1));
+  NewLog opened;
   opened.append(1, "the first one opens the segment");
   opened.run_until_idle();
-  const auto before = disk.counters();
+  const auto before = opened.disk.counters();
   for (int i = 0; i < 50; ++i) opened.append(1, "entry");
   opened.flush();
-  EXPECT_EQ(disk.counters().submitted - before.submitted, 1u);
+  EXPECT_EQ(opened.disk.counters().submitted - before.submitted, 1u);
   // The next batch forms while this one is under way.
   for (int i = 0; i < 20; ++i) opened.append(1, "entry");
   opened.flush();
-  EXPECT_EQ(disk.counters().submitted - before.submitted, 1u);
-  disk.run_completions();
+  EXPECT_EQ(opened.disk.counters().submitted - before.submitted, 1u);
+  opened.disk.run_completions();
   EXPECT_THAT(opened.durable, ElementsAre(1, 51));
   opened.flush();
-  disk.run_completions();
-  EXPECT_EQ(disk.counters().submitted - before.submitted, 2u);
-  EXPECT_EQ(disk.counters().syncs - before.syncs, 2u);
+  opened.disk.run_completions();
+  EXPECT_EQ(opened.disk.counters().submitted - before.submitted, 2u);
+  EXPECT_EQ(opened.disk.counters().syncs - before.syncs, 2u);
   EXPECT_THAT(opened.durable, ElementsAre(1, 51, 71));
 }
 
 TEST(Log, HardStateComesFirstAndTwice) {
-  sim::SimDisk disk(1);
-  OpenedLog opened(disk);
-  opened.found(identity_of(1));
+  NewLog opened;
   opened.run_until_idle();
   opened.write(hard(5, 1), {entry_of(1, 5, "entry")});
   opened.flush();
-  const std::string segment = disk.content(segment_name(1));
-  EXPECT_TRUE(disk.complete_one());  // one slot
-  EXPECT_TRUE(disk.complete_one());  // the other
-  EXPECT_EQ(disk.content(segment_name(1)), segment);
+  const std::string segment = opened.disk.content(segment_name(1));
+  EXPECT_TRUE(opened.disk.complete_one());  // one slot
+  EXPECT_TRUE(opened.disk.complete_one());  // the other
+  EXPECT_EQ(opened.disk.content(segment_name(1)), segment);
   EXPECT_THAT(opened.durable, IsEmpty());
-  disk.run_completions();
-  EXPECT_NE(disk.content(segment_name(1)), segment);
+  opened.disk.run_completions();
+  EXPECT_NE(opened.disk.content(segment_name(1)), segment);
   EXPECT_THAT(opened.durable, ElementsAre(1));
   // The same state again costs nothing.
-  const auto before = disk.counters();
+  const auto before = opened.disk.counters();
   opened.write(hard(5, 1), {entry_of(2, 5, "entry")});
   opened.flush();
-  disk.run_completions();
-  EXPECT_EQ(disk.counters().syncs - before.syncs, 1u);
+  opened.disk.run_completions();
+  EXPECT_EQ(opened.disk.counters().syncs - before.syncs, 1u);
 }
 
 TEST(Log, NothingToWriteIsReportedTooFromACompletion) {
-  sim::SimDisk disk(1);
-  OpenedLog opened(disk);
-  opened.found(identity_of(1));
+  NewLog opened;
   opened.write(std::nullopt, {});
   opened.flush();
   EXPECT_THAT(opened.durable, IsEmpty());
-  disk.run_completions();
+  opened.disk.run_completions();
   EXPECT_THAT(opened.durable, ElementsAre(1));
 }
 
 TEST(Log, SuffixIsReplacedByWhatComesLater) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk);
-    opened.found(identity_of(1));
-    opened.write(hard(1, 0), {entry_of(1, 1, "a"), entry_of(2, 1, "b"), entry_of(3, 1, "c")});
-    opened.run_until_idle();
-    opened.write(hard(2, 0), {entry_of(2, 2, "B")});
-    opened.write(std::nullopt, {entry_of(3, 2, "C"), entry_of(4, 2, "D")});
-    opened.write(std::nullopt, {entry_of(4, 2, "d")});
-    opened.run_until_idle();
-  }
-  disk.crash();
-  OpenedLog opened(disk);
+  NewLog opened;
+  opened.write(hard(1, 0), {entry_of(1, 1, "a"), entry_of(2, 1, "b"), entry_of(3, 1, "c")});
+  opened.run_until_idle();
+  opened.write(hard(2, 0), {entry_of(2, 2, "B")});
+  opened.write(std::nullopt, {entry_of(3, 2, "C"), entry_of(4, 2, "D")});
+  opened.write(std::nullopt, {entry_of(4, 2, "d")});
+  opened.run_until_idle();
+  opened.restart();
   EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("a", "B", "C", "d"));
 }
 
@@ -168,101 +145,87 @@ TEST(Log, GoesOnInTheSameSegmentAndAcrossSegments) {
     if (start % 2 == 0) {
       EXPECT_TRUE(opened.close());
     }
-    disk.crash({.survival = sim::Survival::none});
+    disk.crash(power_loss);
   }
   EXPECT_GE(segments_on(disk), 7u);
   EXPECT_LE(segments_on(disk), 12u);
 }
 
 TEST(Log, PreparesTheNextSegmentBeforeItIsNeeded) {
-  sim::SimDisk disk(1);
-  OpenedLog opened(disk, small);
-  opened.found(identity_of(1));
+  NewLog opened(small);
   opened.append(0, "x");
   opened.flush();
   // The first write does not wait for the next segment, which is being made meanwhile.
-  EXPECT_TRUE(disk.complete_one());
-  EXPECT_TRUE(disk.complete_one());
+  EXPECT_TRUE(opened.disk.complete_one());
+  EXPECT_TRUE(opened.disk.complete_one());
   EXPECT_THAT(opened.durable, ElementsAre(1));
-  disk.run_completions();
-  EXPECT_TRUE(disk.exists(segment_name(2)));
+  opened.disk.run_completions();
+  EXPECT_TRUE(opened.disk.exists(segment_name(2)));
   EXPECT_EQ(opened.log().bytes_on_disk(), 2u * 8192);
 }
 
-TEST(Log, WritesWaitWhenTheNextSegmentIsNotReady) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    // One turn brings more than both segments hold.
-    for (int i = 0; i < 40; ++i) opened.append(0, std::to_string(i) + std::string(1000, 'x'));
-    opened.flush();
-    disk.run_completions();
-    EXPECT_THAT(opened.durable, ElementsAre(40));
+TEST(LogGrowth, SegmentsDoubleUpToTheUsualSize) {
+  NewLog opened({.segment_bytes = 128u << 10, .first_segment_bytes_max = 16u << 10});
+  opened.write(HardState{Term(1), {}, false}, {});
+  opened.fill(60, std::string(3'000, 'x'), 1);
+  std::vector<size_t> sizes_kib;
+  for (const std::string& name : opened.disk.names()) {
+    if (segment_sequence(name)) sizes_kib.push_back(opened.disk.content(name).size() >> 10);
   }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk, small);
+  EXPECT_EQ(sizes_kib, (std::vector<size_t>{16, 16, 32, 64, 128, 128}));
+}
+
+TEST(Log, WritesWaitWhenTheNextSegmentIsNotReady) {
+  NewLog opened(small);
+  // One turn brings more than both segments hold.
+  for (int i = 0; i < 40; ++i) opened.append(0, std::to_string(i) + std::string(1000, 'x'));
+  opened.flush();
+  opened.disk.run_completions();
+  EXPECT_THAT(opened.durable, ElementsAre(40));
+  opened.restart(power_loss);
   ASSERT_EQ(opened.recovery->entries.size(), 40u);
   EXPECT_THAT(opened.recovery->entries[39].body().text(), HasSubstr("39"));
 }
 
 TEST(Log, LargeEntryGetsASegmentOfItsOwnSize) {
-  sim::SimDisk disk(1);
   const std::string large(100'000, 'L');
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    opened.append(0, "before");
-    opened.run_until_idle();
-    opened.append(0, large);
-    opened.append(0, "after");
-    opened.run_until_idle();
-    EXPECT_THAT(opened.durable, ElementsAre(1, 3));
-    EXPECT_GT(opened.log().bytes_on_disk(), 100'000u);
-  }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk, small);
+  NewLog opened(small);
+  opened.append(0, "before");
+  opened.run_until_idle();
+  opened.append(0, large);
+  opened.append(0, "after");
+  opened.run_until_idle();
+  EXPECT_THAT(opened.durable, ElementsAre(1, 3));
+  EXPECT_GT(opened.log().bytes_on_disk(), 100'000u);
+  opened.restart(power_loss);
   EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("before", large, "after"));
 }
 
 TEST(Log, LargestEntryThereCanBe) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk);
-    opened.found(identity_of(1));
-    opened.append(0, std::string(entry_bytes_max - entry_header_bytes, 'M'));
-    opened.run_until_idle();
-    EXPECT_THAT(opened.durable, ElementsAre(1));
-  }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk);
+  NewLog opened;
+  opened.append(0, std::string(entry_bytes_max - entry_header_bytes, 'M'));
+  opened.run_until_idle();
+  EXPECT_THAT(opened.durable, ElementsAre(1));
+  opened.restart(power_loss);
   ASSERT_EQ(opened.recovery->entries.size(), 1u);
   EXPECT_EQ(opened.recovery->entries[0].bytes.size(), entry_bytes_max);
 }
 
 TEST(Log, CompactRemovesWholeSegmentsBelow) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    for (int i = 0; i < 30; ++i) {
-      opened.append(0, std::string(900, 'x'));
-      opened.run_until_idle();
-    }
-    const size_t before = segments_on(disk);
-    EXPECT_GE(before, 7u);
-    snapshot_at(disk, 20, 0);
-    opened.log().compact(Index(15));
-    disk.run_completions();
-    EXPECT_LT(segments_on(disk), before);
-    snapshot_at(disk, 30, 0);
-    opened.log().compact(Index(31));  // never the one in use, nor the one prepared
-    disk.run_completions();
-    EXPECT_EQ(segments_on(disk), 2u);
-    EXPECT_EQ(opened.log().bytes_on_disk(), 2u * 8192);
-  }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk, small);
+  NewLog opened(small);
+  opened.fill(30, std::string(900, 'x'));
+  const size_t before = segments_on(opened.disk);
+  EXPECT_GE(before, 7u);
+  snapshot_at(opened.disk, 20, 0);
+  opened.log().compact(Index(15));
+  opened.disk.run_completions();
+  EXPECT_LT(segments_on(opened.disk), before);
+  snapshot_at(opened.disk, 30, 0);
+  opened.log().compact(Index(31));  // never the one in use, nor the one prepared
+  opened.disk.run_completions();
+  EXPECT_EQ(segments_on(opened.disk), 2u);
+  EXPECT_EQ(opened.log().bytes_on_disk(), 2u * 8192);
+  opened.restart(power_loss);
   ASSERT_TRUE(opened.recovery->snapshot);
   EXPECT_EQ(opened.recovery->snapshot->index, Index(30));
   EXPECT_FALSE(opened.recovery->hard_state.damaged);
@@ -273,85 +236,59 @@ TEST(Log, CompactRemovesWholeSegmentsBelow) {
 
 // Whoever waits for a write may close the log as soon as it is durable: it ends behind that write.
 TEST(Log, ClosedFromWithinOnDurableItEndsBehindTheWrite) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    opened.append(0, "first");
-    opened.run_until_idle();
+  NewLog opened(small);
+  opened.fill(1, "first");
+  opened.crash();
+  int closed = 0;
+  std::unique_ptr<Log> log;
+  log = std::make_unique<Log>(
+      opened.disk, small, [&](uint64_t) { log->close([&] { ++closed; }); },
+      [](const Error& error) { FAIL() << error.message; });
+  ASSERT_TRUE(log->open());
+  log->write(1, std::nullopt, {entry_of(2, 0, "second")});
+  for (int i = 0; i < 4; ++i) {
+    log->flush(at_ms(i));
+    opened.disk.run_completions();
   }
-  disk.crash();
-  {
-    int closed = 0;
-    std::unique_ptr<Log> log;
-    log = std::make_unique<Log>(
-        disk, small, [&](uint64_t) { log->close([&] { ++closed; }); },
-        [](const Error& error) { FAIL() << error.message; });
-    ASSERT_TRUE(log->open());
-    log->write(1, std::nullopt, {entry_of(2, 0, "second")});
-    for (int i = 0; i < 4; ++i) {
-      log->flush(at_ms(i));
-      disk.run_completions();
-    }
-    EXPECT_EQ(closed, 1);
-  }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk, small);
+  EXPECT_EQ(closed, 1);
+  log.reset();
+  opened.restart(power_loss);
   EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("first", "second"));
   EXPECT_THAT(opened.recovery->notes, IsEmpty());
 }
 
-// A replica may know what it needs no more before what it found is settled.
 // A snapshot that is completed while the node stops writes the state once more, behind the mark.
 TEST(Log, CompactDuringACleanEndLosesNothing) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    for (int i = 0; i < 30; ++i) {
-      opened.append(0, std::string(900, 'x'));
-      opened.run_until_idle();
-    }
-    ASSERT_TRUE(opened.close());
-  }
-  {
-    OpenedLog opened(disk, small);
-    opened.run_until_idle();
-    opened.append(0, "acknowledged");
-    opened.run_until_idle();
-    snapshot_at(disk, 20, 0);
-    opened.log().close([] {});
-    opened.log().compact(Index(15));
-    disk.run_completions();
-  }
-  disk.crash({.survival = sim::Survival::none});
-  EXPECT_EQ(OpenedLog(disk, small).next(), Index(32));
+  NewLog opened(small);
+  opened.fill(30, std::string(900, 'x'));
+  ASSERT_TRUE(opened.close());
+  opened.reopen();
+  opened.run_until_idle();
+  opened.append(0, "acknowledged");
+  opened.run_until_idle();
+  snapshot_at(opened.disk, 20, 0);
+  opened.log().close([] {});
+  opened.log().compact(Index(15));
+  opened.disk.run_completions();
+  opened.restart(power_loss);
+  EXPECT_EQ(opened.next(), Index(32));
 }
 
+// A replica may know what it needs no more before what it found is settled.
 TEST(Log, CompactBeforeItIsSettledIsDoneThen) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    for (int i = 0; i < 30; ++i) {
-      opened.append(0, std::string(900, 'x'));
-      opened.run_until_idle();
-    }
-    snapshot_at(disk, 30, 0);
-  }
-  disk.crash({.survival = sim::Survival::none});
-  const size_t before = segments_on(disk);
-  {
-    OpenedLog opened(disk, small);
-    ASSERT_FALSE(opened.log().recovered_is_durable());
-    opened.log().compact(Index(31));
-    EXPECT_EQ(segments_on(disk), before);
-    opened.run_until_idle();
-    EXPECT_EQ(segments_on(disk), 2u);
-    EXPECT_FALSE(opened.failure);
-  }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk, small);
+  NewLog opened(small);
+  opened.fill(30, std::string(900, 'x'));
+  snapshot_at(opened.disk, 30, 0);
+  opened.crash(power_loss);
+  const size_t before = segments_on(opened.disk);
+  opened.reopen();
+  ASSERT_FALSE(opened.log().recovered_is_durable());
+  opened.log().compact(Index(31));
+  EXPECT_EQ(segments_on(opened.disk), before);
+  opened.run_until_idle();
+  EXPECT_EQ(segments_on(opened.disk), 2u);
+  EXPECT_FALSE(opened.failure);
+  opened.restart(power_loss);
   EXPECT_FALSE(opened.recovery->hard_state.damaged);
   EXPECT_EQ(opened.next(), Index(31));
 }
@@ -359,48 +296,38 @@ TEST(Log, CompactBeforeItIsSettledIsDoneThen) {
 // What was compacted away comes back when the power goes amid the removal: it is not missed, and
 // not believed.
 TEST(Log, CompactedSegmentsThatComeBackAreIgnored) {
-  sim::SimDisk disk(1);
-  std::string first;
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    for (int i = 0; i < 30; ++i) {
-      opened.append(0, std::to_string(i + 1) + std::string(900, 'x'));
-      opened.run_until_idle();
-    }
-    first = disk.content(segment_name(1));
-    snapshot_at(disk, 25, 0);
-    opened.log().compact(Index(26));
+  NewLog opened(small);
+  for (int i = 0; i < 30; ++i) {
+    opened.append(0, std::to_string(i + 1) + std::string(900, 'x'));
     opened.run_until_idle();
-    ASSERT_FALSE(disk.exists(segment_name(1)));
   }
-  disk.create(segment_name(1), first.size(), [](Result<void>) {});
-  disk.write(segment_name(1), 0, {Payload::copy_of(first)}, world::Sync::yes, [](Result<void>) {});
-  disk.run_completions();
-  disk.crash();
-  OpenedLog opened(disk, small);
+  const std::string first = opened.disk.content(segment_name(1));
+  snapshot_at(opened.disk, 25, 0);
+  opened.log().compact(Index(26));
+  opened.run_until_idle();
+  ASSERT_FALSE(opened.disk.exists(segment_name(1)));
+  opened.disk.create(segment_name(1), first.size(), [](Result<void>) {});
+  opened.disk.write(segment_name(1), 0, {Payload::copy_of(first)}, world::Sync::yes,
+                    [](Result<void>) {});
+  opened.disk.run_completions();
+  opened.restart();
   EXPECT_FALSE(opened.recovery->hard_state.damaged);
   EXPECT_GT(opened.recovery->entries.front().index, Index(10));
   EXPECT_EQ(opened.recovery->entries.back().index, Index(30));
   opened.run_until_idle();
-  EXPECT_FALSE(disk.exists(segment_name(1)));
+  EXPECT_FALSE(opened.disk.exists(segment_name(1)));
 }
 
 TEST(Log, CompactKeepsWhatIsNeeded) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
-    for (int i = 0; i < 30; ++i) {
-      opened.append(0, std::to_string(i + 1));
-      if (i % 3 == 2) opened.run_until_idle();
-    }
-    snapshot_at(disk, 20, 0);
-    opened.log().compact(Index(15));
-    opened.run_until_idle();
+  NewLog opened(small);
+  for (int i = 0; i < 30; ++i) {
+    opened.append(0, std::to_string(i + 1));
+    if (i % 3 == 2) opened.run_until_idle();
   }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk, small);
+  snapshot_at(opened.disk, 20, 0);
+  opened.log().compact(Index(15));
+  opened.run_until_idle();
+  opened.restart(power_loss);
   ASSERT_FALSE(opened.recovery->entries.empty());
   EXPECT_LE(opened.recovery->entries.front().index, Index(15));
   EXPECT_EQ(opened.recovery->entries.back().index, Index(30));
@@ -410,19 +337,14 @@ TEST(Log, CompactKeepsWhatIsNeeded) {
 }
 
 TEST(Log, ResetBeginsAnewBehindASnapshot) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk);
-    opened.found(identity_of(1));
-    opened.append(0, "old");
-    opened.run_until_idle();
-    snapshot_at(disk, 100, 0);
-    opened.log().reset(Index(101));
-    opened.write(hard(1, 0), {entry_of(101, 1, "new")});
-    opened.run_until_idle();
-  }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk);
+  NewLog opened;
+  opened.append(0, "old");
+  opened.run_until_idle();
+  snapshot_at(opened.disk, 100, 0);
+  opened.log().reset(Index(101));
+  opened.write(hard(1, 0), {entry_of(101, 1, "new")});
+  opened.run_until_idle();
+  opened.restart(power_loss);
   EXPECT_EQ(opened.recovery->snapshot->index, Index(100));
   EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("new"));
   EXPECT_EQ(opened.recovery->entries[0].index, Index(101));
@@ -434,29 +356,21 @@ TEST(Log, SnapshotNewerThanTheLogDropsWhatDoesNotConnect) {
   for (const uint64_t snapshot_index : {uint64_t{2}, uint64_t{3}, uint64_t{50}}) {
     for (const uint64_t snapshot_term : {uint64_t{1}, uint64_t{2}}) {
       SCOPED_TRACE(::testing::Message() << snapshot_index << " term " << snapshot_term);
-      sim::SimDisk disk(1);
-      {
-        OpenedLog opened(disk);
-        opened.found(identity_of(1));
-        opened.write(hard(2, 0), {entry_of(1, 1, "a"), entry_of(2, 1, "b"), entry_of(3, 1, "c")});
-        opened.run_until_idle();
-        snapshot_at(disk, snapshot_index, snapshot_term);
+      NewLog opened;
+      opened.write(hard(2, 0), {entry_of(1, 1, "a"), entry_of(2, 1, "b"), entry_of(3, 1, "c")});
+      opened.run_until_idle();
+      snapshot_at(opened.disk, snapshot_index, snapshot_term);
+      opened.restart(power_loss);
+      EXPECT_FALSE(opened.recovery->hard_state.damaged);
+      if (snapshot_index < 50 && snapshot_term == 1) {
+        EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("a", "b", "c"));
+        continue;
       }
-      disk.crash({.survival = sim::Survival::none});
-      {
-        OpenedLog opened(disk);
-        EXPECT_FALSE(opened.recovery->hard_state.damaged);
-        if (snapshot_index < 50 && snapshot_term == 1) {
-          EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("a", "b", "c"));
-          continue;
-        }
-        EXPECT_THAT(opened.recovery->entries, IsEmpty());
-        // What is written next is behind the snapshot, and stays.
-        opened.write(std::nullopt, {entry_of(snapshot_index + 1, 2, "next")});
-        opened.run_until_idle();
-      }
-      disk.crash({.survival = sim::Survival::none});
-      OpenedLog opened(disk);
+      EXPECT_THAT(opened.recovery->entries, IsEmpty());
+      // What is written next is behind the snapshot, and stays.
+      opened.write(std::nullopt, {entry_of(snapshot_index + 1, 2, "next")});
+      opened.run_until_idle();
+      opened.restart(power_loss);
       EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("next"));
       EXPECT_FALSE(opened.recovery->hard_state.damaged);
     }
@@ -464,71 +378,54 @@ TEST(Log, SnapshotNewerThanTheLogDropsWhatDoesNotConnect) {
 }
 
 TEST(Log, CleanEndIsExact) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk);
-    opened.found(identity_of(1));
-    opened.append(0, "a");
-    opened.append(0, "b");
-    EXPECT_TRUE(opened.close());  // writes what was gathered
-    EXPECT_THAT(opened.durable, ElementsAre(2));
-  }
-  disk.crash({.survival = sim::Survival::none});
-  {
-    OpenedLog opened(disk);
-    EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("a", "b"));
-  }
-  disk.crash({.survival = sim::Survival::none});
+  NewLog opened;
+  opened.append(0, "a");
+  opened.append(0, "b");
+  EXPECT_TRUE(opened.close());  // writes what was gathered
+  EXPECT_THAT(opened.durable, ElementsAre(2));
+  opened.restart(power_loss);
+  EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("a", "b"));
+  opened.crash(power_loss);
   // The last batch of a closed log: rot, and no doubt about it.
-  const std::string bytes = disk.content(segment_name(1));
-  disk.flip_bit(segment_name(1), bytes.rfind('b'), 0);
-  OpenedLog opened(disk);
+  const std::string bytes = opened.disk.content(segment_name(1));
+  opened.disk.flip_bit(segment_name(1), bytes.rfind('b'), 0);
+  opened.reopen();
   EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("a"));
   EXPECT_TRUE(opened.recovery->hard_state.damaged);
 }
 
 TEST(Log, SettlesBeforeAnythingDependsOnWhatWasFound) {
-  sim::SimDisk disk(1);
-  {
-    OpenedLog opened(disk);
-    opened.found(identity_of(1));
-    opened.append(0, "a");
-    opened.flush();
-  }
+  NewLog opened;
+  opened.append(0, "a");
+  opened.flush();
   // kill -9 between write and sync: the kernel has it, the disk has not.
-  disk.crash({.kind = sim::CrashKind::process, .survival = sim::Survival::all});
-  {
-    OpenedLog opened(disk);
-    ASSERT_THAT(bodies(opened.recovery->entries), ElementsAre("a"));
-    EXPECT_FALSE(opened.log().recovered_is_durable());
-    opened.append(0, "b");
-    opened.flush();
-    while (!opened.log().recovered_is_durable()) ASSERT_TRUE(disk.complete_one());
-    EXPECT_THAT(opened.durable, IsEmpty());
-  }
-  disk.crash({.survival = sim::Survival::none});
-  OpenedLog opened(disk);
+  opened.restart({.kind = sim::CrashKind::process, .survival = sim::Survival::all});
+  ASSERT_THAT(bodies(opened.recovery->entries), ElementsAre("a"));
+  EXPECT_FALSE(opened.log().recovered_is_durable());
+  opened.append(0, "b");
+  opened.flush();
+  while (!opened.log().recovered_is_durable()) ASSERT_TRUE(opened.disk.complete_one());
+  EXPECT_THAT(opened.durable, IsEmpty());
+  opened.restart(power_loss);
   EXPECT_THAT(bodies(opened.recovery->entries), ElementsAre("a"));
 }
 
 TEST(Log, SyncTimesAreMeasured) {
-  sim::SimDisk disk(1);
-  OpenedLog opened(disk);
-  opened.found(identity_of(1));
+  NewLog opened;
   opened.append(0, "a");
   opened.flush();
   EXPECT_EQ(opened.log().recent_sync(), Duration{});
   opened.pass(300);
   opened.flush();  // under way for 301 ms
   EXPECT_GE(opened.log().recent_sync().ms(), 300);
-  disk.run_completions();
+  opened.disk.run_completions();
   opened.flush();
   const int64_t longest = opened.log().recent_sync().ms();
   EXPECT_GE(longest, 300);
   for (int i = 0; i < 3; ++i) {
     opened.append(0, "a");
     opened.flush();
-    disk.run_completions();
+    opened.disk.run_completions();
     opened.flush();
   }
   EXPECT_EQ(opened.log().recent_sync().ms(), longest);
@@ -540,11 +437,9 @@ TEST(Log, SyncTimesAreMeasured) {
 TEST(Log, AFailedSyncStopsTheNode) {
   for (const auto operation :
        {sim::DiskOperation::sync, sim::DiskOperation::write, sim::DiskOperation::create}) {
-    sim::SimDisk disk(1);
-    OpenedLog opened(disk, small);
-    opened.found(identity_of(1));
+    NewLog opened(small);
     opened.run_until_idle();
-    disk.fail_next(operation, Fault::io);
+    opened.disk.fail_next(operation, Fault::io);
     for (int i = 0; i < 20; ++i) opened.append(0, std::string(900, 'x'));
     opened.run_until_idle();
     ASSERT_TRUE(opened.failure) << sim::disk_operation_name(operation);

@@ -16,6 +16,7 @@
 #include "coterie/base/coverage_count.h"
 #include "coterie/base/entry.h"
 #include "coterie/server/log/log.h"
+#include "coterie/server/log/recover_files.h"
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/log/snapshot.h"
 #include "coterie/server/log/snapshot_format.h"
@@ -51,6 +52,35 @@ inline Entry entry_of(uint64_t index, uint64_t term, std::string_view body) {
 }
 
 inline Now at_ms(int64_t ms) { return {{ms * 1'000'000}, {ms}}; }
+
+inline const LogOptions small{.segment_bytes = 8192};
+inline constexpr sim::CrashOptions killed{.kind = sim::CrashKind::process};
+// Nothing is left that was not synced.
+inline constexpr sim::CrashOptions power_loss{.survival = sim::Survival::none};
+
+inline std::string joined(const std::vector<Payload>& parts) {
+  std::string bytes;
+  for (const Payload& part : parts) bytes += part.view();
+  return bytes;
+}
+
+inline Files files_on(const sim::SimDisk& disk) {
+  Files files;
+  for (const std::string& name : disk.names()) files[name] = disk.content(name);
+  return files;
+}
+
+// Returns the bytes of its file.
+inline std::string put_snapshot(sim::SimDisk& disk, const SnapshotFile& about,
+                                std::string_view body = {}) {
+  SnapshotWriter writer(disk, about);
+  if (!body.empty()) writer.append(Payload::copy_of(body));
+  bool done = false;
+  writer.finish([&](const Result<SnapshotFile>& file) { done = file.has_value(); });
+  disk.run_completions();
+  EXPECT_TRUE(done);
+  return disk.content(snapshot_name(about.index));
+}
 
 // What a snapshot's body is made of; it may be told to have no use for it.
 struct BodyTaker : SnapshotTaker {
@@ -98,13 +128,30 @@ inline Result<std::string> load_body(sim::SimDisk& disk, const SnapshotFile& fil
 // A log over a disk, from open() to its end; what it reported is kept.
 class OpenedLog {
  public:
-  explicit OpenedLog(sim::SimDisk& disk, LogOptions options = {}, SnapshotTaker* taker = nullptr)
-      : disk_(disk) {
+  explicit OpenedLog(sim::SimDisk& on, LogOptions options = {}, SnapshotTaker* taker = nullptr)
+      : disk(on), options_(std::move(options)) {
+    reopen(taker);
+  }
+
+  // As the next process does. What the last one has reported is forgotten.
+  void reopen(SnapshotTaker* taker = nullptr) {
+    durable.clear();
+    failure.reset();
+    number_ = 0;
+    now_ms_ = 0;
     log_ = std::make_unique<Log>(
-        disk, options, [this](uint64_t number) { durable.push_back(number); },
+        disk, options_, [this](uint64_t number) { durable.push_back(number); },
         [this](Error error) { failure = std::move(error); });
     recovery = log_->open(taker);
-    if (recovery && recovery->identity) next_ = first_next();
+    next_ = recovery && recovery->identity ? first_next() : Index(1);
+  }
+  void crash(const sim::CrashOptions& how = {}) {
+    log_.reset();
+    disk.crash(how);
+  }
+  void restart(const sim::CrashOptions& how = {}, SnapshotTaker* taker = nullptr) {
+    crash(how);
+    reopen(taker);
   }
 
   Log& log() { return *log_; }
@@ -114,7 +161,7 @@ class OpenedLog {
   void found(const ReplicaIdentity& identity) {
     std::optional<Result<void>> result;
     log_->write_identity(identity, [&](Result<void> r) { result = std::move(r); });
-    disk_.run_completions();
+    disk.run_completions();
     ASSERT_TRUE(result.has_value());
     ASSERT_TRUE(result->has_value()) << result->error().message;
     next_ = Index(1);
@@ -134,17 +181,32 @@ class OpenedLog {
   void run_until_idle() {
     for (int i = 0; i < 4; ++i) {
       flush();
-      disk_.run_completions();
+      disk.run_completions();
     }
   }
   void pass(int64_t ms) { now_ms_ += ms; }
+  // Lets that time pass so often, and the log do what is due.
+  void wait(int64_t ms, int times = 1) {
+    for (int i = 0; i < times; ++i) {
+      pass(ms);
+      run_until_idle();
+    }
+  }
+  // Appends so many entries, each in a batch of its own.
+  void fill(size_t count, std::string_view body, uint64_t term = 0) {
+    for (size_t i = 0; i < count; ++i) {
+      append(term, body);
+      run_until_idle();
+    }
+  }
   bool close() {
     bool closed = false;
     log_->close([&] { closed = true; });
-    disk_.run_completions();
+    disk.run_completions();
     return closed;
   }
 
+  sim::SimDisk& disk;
   Result<Recovery> recovery;
   std::vector<uint64_t> durable;
   std::optional<Error> failure;
@@ -155,11 +217,25 @@ class OpenedLog {
     return recovery->snapshot ? recovery->snapshot->index.next() : Index(1);
   }
 
-  sim::SimDisk& disk_;
+  LogOptions options_;
   std::unique_ptr<Log> log_;
   Index next_ = Index(1);
   uint64_t number_ = 0;
   int64_t now_ms_ = 0;
+};
+
+struct OwnDisk {
+  explicit OwnDisk(uint64_t seed) : own_disk(seed) {}
+  sim::SimDisk own_disk;
+};
+
+// That of replica 1, just founded on a disk of its own.
+class NewLog : private OwnDisk, public OpenedLog {
+ public:
+  explicit NewLog(LogOptions options = {}, uint64_t seed = 1)
+      : OwnDisk(seed), OpenedLog(own_disk, std::move(options)) {
+    found(identity_of(1));
+  }
 };
 
 inline std::vector<std::string> bodies(const std::vector<Entry>& entries) {

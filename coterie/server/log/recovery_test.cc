@@ -49,7 +49,8 @@ constexpr uint64_t file_bytes = 16384;
 // Builds segment files by hand.
 class Builder {
  public:
-  Builder() {
+  explicit Builder(uint32_t newest_segment) {
+    state.newest_segment = newest_segment;
     files_["identity"] = encode_identity(identity_of(3)).text();
     state.counter = 1;
     state.hard_state.term = Term(9);
@@ -72,11 +73,13 @@ class Builder {
       out.add(RecordKind::entry, entry_of(i, term, std::to_string(i)).bytes);
     }
     const uint64_t end = out.end();
-    for (const Payload& part : out.take()) {
-      segment(sequence).replace(at, part.size(), part.view());
-      at += part.size();
-    }
+    put(sequence, at, out);
     return end;
+  }
+
+  void put(uint32_t sequence, uint64_t at, BatchBuilder& out) {
+    const std::string bytes = joined(out.take());
+    segment(sequence).replace(at, bytes.size(), bytes);
   }
   Recovery recover() {
     const std::string slot = encode_state_slot(state, replica_of(3)).text();
@@ -99,8 +102,7 @@ class Builder {
 };
 
 TEST(Recovery, TornFirstWriteOfASegmentIsCut) {
-  Builder builder;
-  builder.state.newest_segment = 2;
+  Builder builder(2);
   const uint64_t end = builder.batch(1, 4096, LogEnd{}, 1, 3);
   builder.batch(2, 4096, LogEnd{1, end}, 4, 2);
   builder.segment(2)[4100] ^= 1;
@@ -125,8 +127,7 @@ TEST(Recovery, TornFirstWriteOfASegmentIsCut) {
 }
 
 TEST(Recovery, GoodFrontOfATornBatchIsKept) {
-  Builder builder;
-  builder.state.newest_segment = 1;
+  Builder builder(1);
   builder.batch(1, 4096, LogEnd{}, 1, 5);
   const size_t fourth = builder.segment(1).find(entry_of(4, 1, "4").bytes.text());
   builder.segment(1)[fourth + 3] ^= 1;
@@ -136,8 +137,7 @@ TEST(Recovery, GoodFrontOfATornBatchIsKept) {
 }
 
 TEST(Recovery, BadWithGoodBehindIsDamage) {
-  Builder builder;
-  builder.state.newest_segment = 1;
+  Builder builder(1);
   const uint64_t second = builder.batch(1, 4096, LogEnd{}, 1, 2);
   builder.batch(1, second, std::nullopt, 3, 2);
   builder.segment(1)[second - 300] ^= 1;  // in the padding: no record notices
@@ -150,8 +150,7 @@ TEST(Recovery, BadWithGoodBehindIsDamage) {
 }
 
 TEST(Recovery, DamageBelowTheSnapshotIsPassedOver) {
-  Builder builder;
-  builder.state.newest_segment = 1;
+  Builder builder(1);
   const uint64_t second = builder.batch(1, 4096, LogEnd{}, 1, 2);
   const uint64_t third = builder.batch(1, second, std::nullopt, 3, 2);
   builder.batch(1, third, std::nullopt, 5, 2);
@@ -159,10 +158,8 @@ TEST(Recovery, DamageBelowTheSnapshotIsPassedOver) {
   EXPECT_TRUE(builder.recover().hard_state.damaged);
   const auto with_snapshot = [&](uint64_t index, uint64_t term) {
     sim::SimDisk disk(1);
-    SnapshotWriter writer(disk, {Index(index), Term(term), "", 0});
-    writer.finish([](const Result<SnapshotFile>&) {});
-    disk.run_completions();
-    builder.files()[snapshot_name(Index(index))] = disk.content(snapshot_name(Index(index)));
+    builder.files()[snapshot_name(Index(index))] =
+        put_snapshot(disk, {Index(index), Term(term), "", 0});
     Recovery found = builder.recover();
     builder.files().erase(snapshot_name(Index(index)));
     return found;
@@ -181,17 +178,12 @@ TEST(Recovery, DamageBelowTheSnapshotIsPassedOver) {
 
 // A value may hold the bytes of the very log it is in.
 TEST(Recovery, RecordsInsideValuesAreNoRecords) {
-  Builder builder;
-  builder.state.newest_segment = 1;
+  Builder builder(1);
   const uint64_t second = builder.batch(1, 4096, LogEnd{}, 1, 2);
   const std::string records = builder.segment(1).substr(4096, 1024);
   BatchBuilder out(1, replica_of(3), second);
   out.add(RecordKind::entry, entry_of(3, 1, records).bytes);
-  uint64_t at = second;
-  for (const Payload& part : out.take()) {
-    builder.segment(1).replace(at, part.size(), part.view());
-    at += part.size();
-  }
+  builder.put(1, second, out);
   EXPECT_EQ(builder.recover().entries.size(), 3u);
   builder.segment(1)[second + 8] ^= 1;
   const Recovery found = builder.recover();
@@ -201,8 +193,7 @@ TEST(Recovery, RecordsInsideValuesAreNoRecords) {
 
 // Were segments recycled by renaming, what they held before would be void.
 TEST(Recovery, RecordsOfARecycledSegmentAreDead) {
-  Builder builder;
-  builder.state.newest_segment = 2;
+  Builder builder(2);
   const uint64_t end = builder.batch(1, 4096, LogEnd{}, 1, 40);
   builder.batch(2, 4096, LogEnd{1, end}, 41, 2);
   const std::string old = builder.segment(1).substr(4608);
@@ -213,8 +204,7 @@ TEST(Recovery, RecordsOfARecycledSegmentAreDead) {
 }
 
 TEST(Recovery, StateOfAnOlderTermThanTheLogIsNoState) {
-  Builder builder;
-  builder.state.newest_segment = 1;
+  Builder builder(1);
   builder.batch(1, 4096, LogEnd{}, 1, 2, 10);
   const Recovery found = builder.recover();
   EXPECT_FALSE(found.identity);
@@ -224,18 +214,13 @@ TEST(Recovery, StateOfAnOlderTermThanTheLogIsNoState) {
 }
 
 TEST(Recovery, UnknownRecordsAndEntriesAreRefusedNotCut) {
-  Builder builder;
-  builder.state.newest_segment = 1;
+  Builder builder(1);
   builder.batch(1, 4096, LogEnd{}, 1, 1);
   BatchBuilder out(1, replica_of(3), 4608);
   Entry future = entry_of(2, 1, "x");
   future.kind = static_cast<EntryKind>(200);
   out.add(RecordKind::entry, make_entry(future, "x").bytes);
-  uint64_t at = 4608;
-  for (const Payload& part : out.take()) {
-    builder.segment(1).replace(at, part.size(), part.view());
-    at += part.size();
-  }
+  builder.put(1, 4608, out);
   const std::string slot = encode_state_slot(builder.state, replica_of(3)).text();
   builder.files()["state"] = slot;
   const auto refused = recover(builder.files());
@@ -243,32 +228,29 @@ TEST(Recovery, UnknownRecordsAndEntriesAreRefusedNotCut) {
   EXPECT_EQ(refused.error().fault, Fault::invalid);
 }
 
-void fill(sim::SimDisk& disk) {
-  {
-    OpenedLog opened(disk, {.segment_bytes = 8192});
-    opened.found(identity_of(1));
-    for (int i = 0; i < 20; ++i) opened.append(0, std::string(900, 'x'));
-    opened.run_until_idle();
+// Twenty entries in several segments, whose process has ended.
+struct LeftLog : NewLog {
+  LeftLog() : NewLog(small) {
+    for (int i = 0; i < 20; ++i) append(0, std::string(900, 'x'));
+    run_until_idle();
+    crash();
   }
-  disk.crash();
-}
+};
 
 TEST(Recovery, AVoteThatCannotBeReadIsNotTakenForLost) {
   for (const auto* name : {"identity", "state"}) {
-    sim::SimDisk disk(1);
-    fill(disk);
-    disk.mark_unreadable(name, 0, 10);
-    OpenedLog opened(disk, {.segment_bytes = 8192});
+    LeftLog opened;
+    opened.disk.mark_unreadable(name, 0, 10);
+    opened.reopen();
     ASSERT_FALSE(opened.recovery);
     EXPECT_EQ(opened.recovery.error().fault, Fault::io);
   }
 }
 
 TEST(Recovery, ASegmentThatCannotBeReadIsDamage) {
-  sim::SimDisk disk(1);
-  fill(disk);
-  disk.mark_unreadable(segment_name(3), 5000, 10);
-  OpenedLog opened(disk, {.segment_bytes = 8192});
+  LeftLog opened;
+  opened.disk.mark_unreadable(segment_name(3), 5000, 10);
+  opened.reopen();
   ASSERT_TRUE(opened.recovery);
   EXPECT_TRUE(opened.recovery->hard_state.damaged);
   EXPECT_FALSE(opened.recovery->entries.empty());
@@ -277,61 +259,41 @@ TEST(Recovery, ASegmentThatCannotBeReadIsDamage) {
 
 // An empty directory may found a cluster; one whose owner is not known any more may not.
 TEST(Recovery, DataWithoutAnOwnerAreNoEmptyDirectory) {
-  sim::SimDisk disk(1);
-  fill(disk);
-  disk.remove("identity", [](Result<void>) {});
-  disk.run_completions();
-  {
-    OpenedLog opened(disk, {.segment_bytes = 8192});
-    ASSERT_TRUE(opened.recovery);
-    EXPECT_FALSE(opened.recovery->identity);
-    EXPECT_FALSE(opened.recovery->former);
-    EXPECT_TRUE(opened.recovery->orphaned);
-  }
+  const auto opens_without_identity = [](OpenedLog& opened) {
+    opened.disk.remove("identity", [](Result<void>) {});
+    opened.disk.run_completions();
+    opened.reopen();
+    return opened.recovery && !opened.recovery->identity;
+  };
+  LeftLog left;
+  ASSERT_TRUE(opens_without_identity(left));
+  EXPECT_FALSE(left.recovery->former);
+  EXPECT_TRUE(left.recovery->orphaned);
+
   // What a first start leaves that was not finished holds nothing.
-  sim::SimDisk unfinished(2);
-  {
-    OpenedLog opened(unfinished, {.segment_bytes = 8192});
-    opened.found(identity_of(1));
-    opened.run_until_idle();
-  }
-  unfinished.remove("identity", [](Result<void>) {});
-  unfinished.run_completions();
-  OpenedLog opened(unfinished, {.segment_bytes = 8192});
-  ASSERT_TRUE(opened.recovery);
-  EXPECT_FALSE(opened.recovery->identity);
-  EXPECT_FALSE(opened.recovery->orphaned);
+  NewLog unfinished(small, 2);
+  unfinished.run_until_idle();
+  ASSERT_TRUE(opens_without_identity(unfinished));
+  EXPECT_FALSE(unfinished.recovery->orphaned);
 }
 
 // A cheap fuzzer: real files, bent in many ways at once.
 TEST(Recovery, AnyBytesWillDo) {
-  Files good;
-  {
-    sim::SimDisk disk(4);
-    {
-      OpenedLog opened(disk, {.segment_bytes = 8192});
-      opened.found(identity_of(3));
-      for (int i = 0; i < 25; ++i) {
-        opened.append(0, std::string(static_cast<size_t>(i) * 40, 'x'));
-        opened.run_until_idle();
-      }
-      SnapshotWriter writer(disk, {Index(9), Term(0), "header", 0});
-      writer.append(Payload::copy_of("a body"));
-      writer.finish([](const Result<SnapshotFile>&) {});
-      disk.run_completions();
-    }
-    disk.crash();
-    const auto list = disk.list();
-    for (const world::FileInfo& file : *list) good[file.name] = disk.content(file.name);
-  }
+  sim::SimDisk disk(4);
+  OpenedLog opened(disk, small);
+  opened.found(identity_of(3));
+  for (size_t i = 0; i < 25; ++i) opened.fill(1, std::string(i * 40, 'x'));
+  put_snapshot(disk, {Index(9), Term(0), "header", 0}, "a body");
+  opened.crash();
+  const Files good = files_on(disk);
   Random random(11);
   for (int round = 0; round < 3000 && !HasFailure(); ++round) {
     Files files = good;
     for (uint64_t faults = 1 + random.below(6); faults > 0; --faults) {
-      auto victim = files.begin();
-      std::advance(victim, static_cast<ptrdiff_t>(random.below(files.size())));
-      auto other = files.begin();
-      std::advance(other, static_cast<ptrdiff_t>(random.below(files.size())));
+      const auto victim =
+          std::next(files.begin(), static_cast<ptrdiff_t>(random.below(files.size())));
+      const auto other =
+          std::next(files.begin(), static_cast<ptrdiff_t>(random.below(files.size())));
       std::string& bytes = victim->second;
       const uint64_t at = bytes.empty() ? 0 : random.below(bytes.size());
       const uint64_t count = std::min<uint64_t>(random.below(600), bytes.size() - at);

@@ -29,6 +29,16 @@ std::string body_of(size_t size_bytes, uint64_t seed = 1) {
   return body;
 }
 
+// The answer comes from a completion, never from the call itself.
+Result<SnapshotFile> finish(sim::SimDisk& disk, SnapshotWriter& writer) {
+  std::optional<Result<SnapshotFile>> result;
+  writer.finish([&](Result<SnapshotFile> done) { result = std::move(done); });
+  EXPECT_FALSE(result);
+  disk.run_completions();
+  EXPECT_TRUE(result);
+  return result ? *std::move(result) : Result<SnapshotFile>(fail(Fault::io, "no answer"));
+}
+
 Result<SnapshotFile> write(sim::SimDisk& disk, const SnapshotFile& file, const std::string& body,
                            size_t piece_bytes) {
   SnapshotWriter writer(disk, file);
@@ -37,12 +47,7 @@ Result<SnapshotFile> write(sim::SimDisk& disk, const SnapshotFile& file, const s
     if (!writer.ready()) disk.run_completions();
   }
   EXPECT_EQ(writer.body_bytes(), writer.failed() ? writer.body_bytes() : body.size());
-  std::optional<Result<SnapshotFile>> result;
-  writer.finish([&](Result<SnapshotFile> done) { result = std::move(done); });
-  EXPECT_FALSE(result);
-  disk.run_completions();
-  EXPECT_TRUE(result);
-  return result ? *std::move(result) : Result<SnapshotFile>(fail(Fault::io, "no answer"));
+  return finish(disk, writer);
 }
 
 Result<Payload> read(sim::SimDisk& disk, const SnapshotFile& file, uint64_t offset, uint32_t size) {
@@ -62,7 +67,7 @@ TEST(Snapshot, ReadsBackWhatWasWritten) {
       const auto file = write(disk, about(7), body, piece);
       ASSERT_TRUE(file);
       EXPECT_EQ(file->body_bytes, size);
-      disk.crash({.survival = sim::Survival::none});
+      disk.crash(power_loss);
       const auto loaded = load_body(disk, *file);
       ASSERT_TRUE(loaded);
       EXPECT_EQ(*loaded, body);
@@ -97,7 +102,7 @@ TEST(Snapshot, IsSyncedAsItGoes) {
   SnapshotWriter writer(disk, about(7));
   writer.append(Payload::copy_of(std::string(12u << 20, 'x')));
   disk.run_completions();
-  disk.crash({.survival = sim::Survival::none});
+  disk.crash(power_loss);
   const std::string kept = disk.content(unfinished_snapshot_name(Index(7)));
   EXPECT_NE(kept.find("xxxx", 7u << 20), std::string::npos);
 }
@@ -204,12 +209,9 @@ TEST(Snapshot, FullDiskFailsItAndFreesItsPlace) {
   disk.run_completions();
   EXPECT_TRUE(writer.failed());
   EXPECT_TRUE(writer.ready());
-  std::optional<Result<SnapshotFile>> result;
-  writer.finish([&](Result<SnapshotFile> done) { result = std::move(done); });
-  EXPECT_FALSE(result);
-  disk.run_completions();
-  ASSERT_TRUE(result && !*result);
-  EXPECT_EQ(result->error().fault, Fault::no_space);
+  const auto result = finish(disk, writer);
+  ASSERT_FALSE(result);
+  EXPECT_EQ(result.error().fault, Fault::no_space);
   EXPECT_EQ(disk.used_bytes(), 0u);
 }
 
@@ -221,14 +223,11 @@ TEST(Snapshot, TooLargeABodyIsRefused) {
     writer.append(Payload::copy_of(body_of(40'000)));
     EXPECT_FALSE(writer.failed());
     if (beyond > 0) writer.append(Payload::copy_of("x"));
-    std::optional<Result<SnapshotFile>> result;
-    writer.finish([&](Result<SnapshotFile> done) { result = std::move(done); });
-    disk.run_completions();
-    ASSERT_TRUE(result);
-    EXPECT_EQ(result->has_value(), beyond == 0);
-    if (*result) continue;
-    EXPECT_EQ(result->error().fault, Fault::refused);
-    EXPECT_THAT(result->error().message, HasSubstr("100000 bytes: delete keys"));
+    const auto result = finish(disk, writer);
+    EXPECT_EQ(result.has_value(), beyond == 0);
+    if (result) continue;
+    EXPECT_EQ(result.error().fault, Fault::refused);
+    EXPECT_THAT(result.error().message, HasSubstr("100000 bytes: delete keys"));
   }
   EXPECT_FALSE(disk.exists(unfinished_snapshot_name(Index(7))));
 }
@@ -285,43 +284,35 @@ TEST(Snapshot, GivenUpItNeverGetsItsName) {
   disk.run_completions();
   writer.give_up({Fault::corrupt, "it is bad"});
   writer.append(Payload::copy_of("more"));
-  std::optional<Result<SnapshotFile>> result;
-  writer.finish([&](Result<SnapshotFile> done) { result = std::move(done); });
-  EXPECT_FALSE(result);
-  disk.run_completions();
-  ASSERT_TRUE(result && !*result);
-  EXPECT_EQ(result->error().message, "it is bad");
+  const auto result = finish(disk, writer);
+  ASSERT_FALSE(result);
+  EXPECT_EQ(result.error().message, "it is bad");
   EXPECT_EQ(disk.used_bytes(), 0u);
 }
 
 TEST(Snapshot, ADroppedWriterLeavesNothingThatCounts) {
-  sim::SimDisk disk(1);
+  NewLog opened;
+  opened.run_until_idle();
   {
-    OpenedLog opened(disk);
-    opened.found(identity_of(1));
-    opened.run_until_idle();
-  }
-  {
-    SnapshotWriter writer(disk, about(7));
+    SnapshotWriter writer(opened.disk, about(7));
     writer.append(Payload::copy_of(body_of(100'000)));
-    disk.run_completions();
+    opened.disk.run_completions();
   }
-  ASSERT_TRUE(disk.exists(unfinished_snapshot_name(Index(7))));
+  ASSERT_TRUE(opened.disk.exists(unfinished_snapshot_name(Index(7))));
   // The next writer of that index begins anew.
-  const auto file = write(disk, about(7), "the body", 100);
+  const auto file = write(opened.disk, about(7), "the body", 100);
   ASSERT_TRUE(file);
-  EXPECT_EQ(*load_body(disk, *file), "the body");
+  EXPECT_EQ(*load_body(opened.disk, *file), "the body");
   {
-    SnapshotWriter writer(disk, about(8));
-    disk.run_completions();
+    SnapshotWriter writer(opened.disk, about(8));
+    opened.disk.run_completions();
   }
-  ASSERT_TRUE(disk.exists(unfinished_snapshot_name(Index(8))));
+  ASSERT_TRUE(opened.disk.exists(unfinished_snapshot_name(Index(8))));
   // So does the next start.
-  disk.crash({.survival = sim::Survival::all});
-  OpenedLog opened(disk);
+  opened.restart({.survival = sim::Survival::all});
   EXPECT_TRUE(opened.recovery->snapshot);
   opened.run_until_idle();
-  EXPECT_FALSE(disk.exists(unfinished_snapshot_name(Index(8))));
+  EXPECT_FALSE(opened.disk.exists(unfinished_snapshot_name(Index(8))));
 }
 
 TEST(Snapshot, TheOneBeforeIsRemoved) {
@@ -338,64 +329,43 @@ TEST(Snapshot, TheOneBeforeIsRemoved) {
   EXPECT_TRUE(disk.exists(snapshot_name(Index(9))));
 }
 
+// Thirty entries, and snapshots at 10 and 20.
+void make_two_snapshots(OpenedLog& opened, Index keep_from) {
+  opened.fill(30, std::string(900, 'x'));
+  ASSERT_TRUE(write(opened.disk, {Index(10), Term(0), "older", 0}, "older body", 100));
+  ASSERT_TRUE(write(opened.disk, {Index(20), Term(0), "newer", 0}, "newer body", 100));
+  opened.log().compact(keep_from);
+  opened.run_until_idle();
+}
+
 // The newest whole one is used; an older one only if the log still goes on from it.
 TEST(Snapshot, RecoveryFallsBackToAnOlderOne) {
   for (const bool connects : {true, false}) {
-    sim::SimDisk disk(1);
-    {
-      OpenedLog opened(disk, {.segment_bytes = 8192});
-      opened.found(identity_of(1));
-      for (int i = 0; i < 30; ++i) {
-        opened.append(0, std::string(900, 'x'));
-        opened.run_until_idle();
-      }
-      ASSERT_TRUE(write(disk, {Index(10), Term(0), "older", 0}, "older", 100));
-      ASSERT_TRUE(write(disk, {Index(20), Term(0), "newer", 0}, "newer", 100));
-      opened.log().compact(connects ? Index(11) : Index(21));
-      opened.run_until_idle();
+    NewLog opened(small);
+    make_two_snapshots(opened, connects ? Index(11) : Index(21));
+    opened.disk.flip_bit(snapshot_name(Index(20)), 50, 1);
+    opened.restart(power_loss);
+    ASSERT_TRUE(opened.recovery->snapshot);
+    EXPECT_EQ(opened.recovery->snapshot->header, "older");
+    EXPECT_EQ(opened.recovery->hard_state.damaged, !connects);
+    EXPECT_EQ(opened.recovery->entries.size() > 0, connects);
+    if (connects) {
+      EXPECT_EQ(opened.recovery->entries.back().index, Index(30));
     }
-    disk.flip_bit(snapshot_name(Index(20)), 50, 1);
-    disk.crash({.survival = sim::Survival::none});
-    {
-      OpenedLog opened(disk, {.segment_bytes = 8192});
-      ASSERT_TRUE(opened.recovery->snapshot);
-      EXPECT_EQ(opened.recovery->snapshot->header, "older");
-      EXPECT_EQ(opened.recovery->hard_state.damaged, !connects);
-      EXPECT_EQ(opened.recovery->entries.size() > 0, connects);
-      if (connects) {
-        EXPECT_EQ(opened.recovery->entries.back().index, Index(30));
-      }
-      EXPECT_FALSE(opened.recovery->notes.empty());
-      opened.run_until_idle();
-      EXPECT_FALSE(disk.exists(snapshot_name(Index(20))));
-    }
-    disk.crash({.survival = sim::Survival::none});
-    OpenedLog opened(disk, {.segment_bytes = 8192});
+    EXPECT_FALSE(opened.recovery->notes.empty());
+    opened.run_until_idle();
+    EXPECT_FALSE(opened.disk.exists(snapshot_name(Index(20))));
+    opened.restart(power_loss);
     EXPECT_EQ(opened.recovery->hard_state.damaged, !connects);
     EXPECT_EQ(opened.recovery->snapshot->header, "older");
   }
 }
 
-// Thirty entries, and snapshots at 10 and 20.
-void make_two_snapshots(sim::SimDisk& disk, Index keep_from) {
-  OpenedLog opened(disk, {.segment_bytes = 8192});
-  opened.found(identity_of(1));
-  for (int i = 0; i < 30; ++i) {
-    opened.append(0, std::string(900, 'x'));
-    opened.run_until_idle();
-  }
-  ASSERT_TRUE(write(disk, {Index(10), Term(0), "older", 0}, "older body", 100));
-  ASSERT_TRUE(write(disk, {Index(20), Term(0), "newer", 0}, "newer body", 100));
-  opened.log().compact(keep_from);
-  opened.run_until_idle();
-}
-
 TEST(Snapshot, IsShownWhenTheLogIsOpened) {
-  sim::SimDisk disk(1);
-  make_two_snapshots(disk, Index(11));
-  disk.crash();
+  NewLog opened(small);
+  make_two_snapshots(opened, Index(11));
   BodyTaker taker;
-  OpenedLog opened(disk, {.segment_bytes = 8192}, &taker);
+  opened.restart({}, &taker);
   EXPECT_THAT(taker.begun, ElementsAre(20));
   EXPECT_TRUE(taker.finished);
   EXPECT_EQ(taker.body, "newer body");
@@ -408,14 +378,13 @@ TEST(Snapshot, OneOfNoUseIsPassedOver) {
   for (const bool at_once : {true, false}) {
     for (const bool connects : {true, false}) {
       SCOPED_TRACE(::testing::Message() << at_once << connects);
-      sim::SimDisk disk(1);
-      make_two_snapshots(disk, connects ? Index(11) : Index(21));
+      NewLog opened(small);
+      make_two_snapshots(opened, connects ? Index(11) : Index(21));
       const uint64_t before = reached("snapshot of no use passed over");
       for (int start = 0; start < 2; ++start) {
-        disk.crash({.survival = sim::Survival::none});
         BodyTaker taker;
         taker.refuses = {20, at_once};
-        OpenedLog opened(disk, {.segment_bytes = 8192}, &taker);
+        opened.restart(power_loss, &taker);
         ASSERT_TRUE(opened.recovery->snapshot);
         EXPECT_EQ(opened.recovery->snapshot->header, "older");
         EXPECT_EQ(taker.body, "older body");
@@ -426,7 +395,7 @@ TEST(Snapshot, OneOfNoUseIsPassedOver) {
             ::testing::Matches(Contains(HasSubstr("coterie recover")))(opened.recovery->notes),
             !connects);
         opened.run_until_idle();
-        EXPECT_TRUE(disk.exists(snapshot_name(Index(20))));
+        EXPECT_TRUE(opened.disk.exists(snapshot_name(Index(20))));
       }
       EXPECT_EQ(reached("snapshot of no use passed over"), before + 2);
     }
@@ -434,13 +403,12 @@ TEST(Snapshot, OneOfNoUseIsPassedOver) {
 }
 
 TEST(Snapshot, OneOfAnotherFormatStopsTheStart) {
-  sim::SimDisk disk(1);
-  make_two_snapshots(disk, Index(11));
-  disk.crash();
+  NewLog opened(small);
+  make_two_snapshots(opened, Index(11));
   BodyTaker taker;
   taker.refuses = {20, true};
   taker.fault = Fault::invalid;
-  OpenedLog opened(disk, {.segment_bytes = 8192}, &taker);
+  opened.restart({}, &taker);
   ASSERT_FALSE(opened.recovery);
   EXPECT_EQ(opened.recovery.error().fault, Fault::invalid);
   EXPECT_THAT(opened.recovery.error().message, HasSubstr(snapshot_name(Index(20))));
@@ -451,19 +419,14 @@ TEST(Snapshot, OneOfAnotherFormatStopsTheStart) {
 // it.
 TEST(Snapshot, OneBeyondTheLogIsMissedWhenItIsBad) {
   for (const bool rotten : {true, false}) {
-    sim::SimDisk disk(1);
-    {
-      OpenedLog opened(disk);
-      opened.found(identity_of(1));
-      for (int i = 0; i < 5; ++i) opened.append(0, "old");
-      opened.run_until_idle();
-      ASSERT_TRUE(write(disk, about(100), "the body", 100));
-    }
-    if (rotten) disk.flip_bit(snapshot_name(Index(100)), 60, 1);
+    NewLog opened;
+    for (int i = 0; i < 5; ++i) opened.append(0, "old");
+    opened.run_until_idle();
+    ASSERT_TRUE(write(opened.disk, about(100), "the body", 100));
+    if (rotten) opened.disk.flip_bit(snapshot_name(Index(100)), 60, 1);
     const uint64_t before = reached("snapshot beyond the log cannot be used");
     for (int start = 0; start < 2; ++start) {
-      disk.crash({.survival = sim::Survival::none});
-      OpenedLog opened(disk);
+      opened.restart(power_loss);
       EXPECT_EQ(opened.recovery->snapshot.has_value(), !rotten);
       EXPECT_EQ(opened.recovery->hard_state.damaged, rotten);
       EXPECT_EQ(opened.recovery->entries.size(), rotten ? 5u : 0u);
