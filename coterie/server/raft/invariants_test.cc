@@ -10,10 +10,7 @@ namespace {
 
 void append_to(LoneMachine& machine, uint64_t term, Entry entry, uint64_t previous_term,
                uint64_t commit) {
-  Append append;
-  append.previous_index = entry.index.previous();
-  append.previous_term = Term(previous_term);
-  append.commit = Index(commit);
+  Append append = append_of(entry.index.previous().value, previous_term, {}, commit);
   append.entries.push_back(entry.bytes);
   machine.hear(2, term, append);
 }

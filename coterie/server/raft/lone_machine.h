@@ -2,10 +2,13 @@
 #pragma once
 
 #include <optional>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "coterie/base/assert.h"
+#include "coterie/base/codec.h"
 #include "coterie/server/raft/raft.h"
 
 namespace coterie::raft {
@@ -46,14 +49,63 @@ inline std::vector<Entry> log_of(const std::vector<uint64_t>& terms) {
   return entries;
 }
 
+// So many members, of which that node has no vote.
+inline Membership with_learner(uint64_t count, uint64_t node) {
+  Membership membership = voters(count);
+  membership.members[node - 1].voter = false;
+  return membership;
+}
+
+inline Entry membership_entry(const Membership& membership) {
+  return entry_of(Term(1), Index(1), to_wire(membership).view(), EntryKind::membership);
+}
+
+// With entries of these terms.
+inline Append append_of(uint64_t previous_index, uint64_t previous_term,
+                        const std::vector<uint64_t>& terms, uint64_t commit = 0) {
+  Append append;
+  append.previous_index = Index(previous_index);
+  append.previous_term = Term(previous_term);
+  append.commit = Index(commit);
+  uint64_t index = previous_index;
+  for (uint64_t term : terms) append.entries.push_back(entry_of(Term(term), Index(++index)).bytes);
+  return append;
+}
+
+inline Append first_append(const Entry& entry) {
+  Append append;
+  append.entries = {entry.bytes};
+  return append;
+}
+
+inline VoteRequest vote_request(uint64_t last_index, uint64_t last_term, bool pre_vote = false,
+                                bool transfer = false) {
+  VoteRequest asked;
+  asked.pre_vote = pre_vote;
+  asked.transfer = transfer;
+  asked.last_index = Index(last_index);
+  asked.last_term = Term(last_term);
+  return asked;
+}
+
+inline AppendReply rejection(uint64_t rejected, uint64_t hint_index, uint64_t hint_term,
+                             uint64_t incarnation) {
+  AppendReply reply;
+  reply.rejected = Index(rejected);
+  reply.hint_index = Index(hint_index);
+  reply.hint_term = Term(hint_term);
+  reply.incarnation = incarnation;
+  return reply;
+}
+
 struct LoneOptions {
   uint64_t voters = 3;
-  HardState hard_state;
-  std::vector<uint64_t> log;  // the terms of its entries
+  HardState hard_state = {};
+  std::vector<uint64_t> log = {};  // the terms of its entries
   uint64_t seed = 1;
-  Options raft;
-  std::optional<Membership> membership;
-  SnapshotPoint snapshot;
+  Options raft = {};
+  std::optional<Membership> membership = {};
+  SnapshotPoint snapshot = {};
 };
 
 class LoneMachine {
@@ -64,10 +116,11 @@ class LoneMachine {
   const Raft& operator*() const { return raft_; }
   const Raft* operator->() const { return &raft_; }
 
-  // A turn with one input. What was sent before is forgotten.
-  void turn(Input&& input) {
+  // What was sent before is forgotten.
+  void turn(const Input& input) { turn_with({input}); }
+  void turn_with(std::vector<Input> inputs) {
     out.clear();
-    raft_.step(std::move(input), now(), out);
+    for (Input& input : inputs) raft_.step(std::move(input), now(), out);
     raft_.flush(now(), out);
     for (const Write& write : out.writes) written_ = write.number;
   }
@@ -93,6 +146,12 @@ class LoneMachine {
     sync();
     for (uint64_t node = 2; node < 2 + others; ++node) hear(node, term, VoteReply{false, true});
   }
+  // Asks for votes in term 1, once its own is durable.
+  void stand() {
+    tick();
+    hear(2, 1, VoteReply{true, true});
+    sync();
+  }
   void propose(std::string_view body = "x") {
     turn(Propose{entry_of(raft_.term(), raft_.last_index().next(), body)});
   }
@@ -115,6 +174,25 @@ class LoneMachine {
         found.emplace_back(message.to_node.value, *body);
     }
     return found;
+  }
+  template <class T>
+  std::vector<T> sent_to(uint64_t node) const {
+    std::vector<T> found;
+    for (const auto& [to, body] : sent<T>()) {
+      if (to == node) found.push_back(body);
+    }
+    return found;
+  }
+  template <class T>
+  std::vector<uint64_t> receivers() const {
+    return sent<T>() | std::views::keys | std::ranges::to<std::vector>();
+  }
+  // The last turn must have sent exactly one of that kind.
+  template <class T>
+  T only() const {
+    const auto all = sent<T>();
+    COTERIE_ASSERT(all.size() == 1);
+    return all[0].second;
   }
   Now now() const { return {time, {}}; }
   std::vector<uint64_t> log_terms() const {
@@ -153,6 +231,14 @@ inline LoneOptions with_log(std::vector<uint64_t> terms, uint64_t seed = LoneOpt
   options.log = std::move(terms);
   options.seed = seed;
   return options;
+}
+
+// Follows node 2 in term 1.
+inline LoneMachine new_follower() {
+  LoneMachine machine;
+  machine.hear(2, 1, Heartbeat{});
+  machine.sync();
+  return machine;
 }
 
 // Leads a new term of three nodes, and has committed its first entry.

@@ -24,8 +24,7 @@ struct ReleasedVoteReply {
 };
 
 TEST(MembershipWireForm, IsTheReleasedOneUntilANewFieldIsUsed) {
-  Membership members = voters(2);
-  members.members[1].voter = false;
+  Membership members = with_learner(2, 2);
   const ReleasedMembership released{
       {{NodeId(1), replica_of(1), true}, {NodeId(2), replica_of(2), false}}};
   EXPECT_EQ(to_wire(members).view(), to_wire(released).view());
@@ -227,9 +226,7 @@ ChangeResult change_alone(LoneMachine& lone, MembershipChange::Kind kind, uint64
 
 TEST(KeptPlaces, AreNotTakenByWhatWasAnnouncedBeforeThem) {
   using Kind = MembershipChange::Kind;
-  LoneOptions options;
-  options.voters = 1;
-  LoneMachine lone(options);
+  LoneMachine lone({.voters = 1});
   lone.lead();
   change_alone(lone, Kind::add_learner, 2);
   change_alone(lone, Kind::remove, 2);
@@ -249,9 +246,7 @@ TEST(KeptPlaces, AreNotTakenByWhatWasAnnouncedBeforeThem) {
 
 TEST(MemberLimits, BoundTheMembersAndTheRemovedOnes) {
   using Kind = MembershipChange::Kind;
-  LoneOptions options;
-  options.voters = 1;
-  LoneMachine lone(options);
+  LoneMachine lone({.voters = 1});
   lone.lead();
   lone.sync();
   for (uint64_t node = 2; node <= members_max; ++node) change_alone(lone, Kind::add_learner, node);
@@ -266,13 +261,9 @@ TEST(LostMembers, AreNotTakenInByTheNextLeader) {
   LoneMachine lone;
   Membership with_reader = voters(3);
   with_reader.members.push_back({NodeId(4), replica_of(4), false, true});
-  Append append;
-  append.entries = {
-      entry_of(Term(1), Index(1), to_wire(with_reader).view(), EntryKind::membership).bytes};
-  lone.hear(2, 1, append);
+  lone.hear(2, 1, first_append(membership_entry(with_reader)));
   lone.turn(PeerReplica{NodeId(4), replica_of(4)});
-  append.entries = {entry_of(Term(2), Index(1)).bytes};
-  lone.hear(3, 2, append);
+  lone.hear(3, 2, append_of(0, 0, {2}));
   lone.sync();
   lone.lead();
   lone.sync();

@@ -15,21 +15,15 @@ LoneOptions paced() {
   return options;
 }
 
-Nodes appended_to(const LoneMachine& machine) {
-  Nodes nodes;
-  for (const auto& [node, append] : machine.sent<Append>()) nodes.push_back(node);
-  return nodes;
-}
-
 // Has just committed entry 2, which node 3 acknowledged before node 2.
 LoneMachine busy_leader() {
   LoneMachine machine = ready_leader(paced());
   machine.tick();  // until its first heartbeat a leader paces nobody
   machine.propose();
-  EXPECT_EQ(appended_to(machine), (Nodes{2, 3})) << "after a pause nobody is paced";
+  EXPECT_EQ(machine.receivers<Append>(), (Nodes{2, 3})) << "after a pause nobody is paced";
   machine.sync();
   machine.accept(3, 2);
-  EXPECT_EQ(appended_to(machine), (Nodes{2, 3})) << "nor is the news of the commit";
+  EXPECT_EQ(machine.receivers<Append>(), (Nodes{2, 3})) << "nor is the news of the commit";
   machine.pass(microseconds(1));
   machine.accept(2, 2);
   return machine;
@@ -39,18 +33,18 @@ TEST(RaftPacing, TheSlowerFollowerGetsManyEntriesInOneAppend) {
   LoneMachine machine = busy_leader();
   for (uint64_t index = 3; index <= 7; ++index) {
     machine.propose();
-    EXPECT_EQ(appended_to(machine), Nodes{3});
+    EXPECT_EQ(machine.receivers<Append>(), Nodes{3});
     machine.sync();
     machine.accept(3, index);
     EXPECT_EQ(machine->commit(), Index(index));
-    EXPECT_EQ(appended_to(machine), Nodes{});
+    EXPECT_EQ(machine.receivers<Append>(), Nodes{});
   }
   const Instant before = machine.time;
   machine.tick();
-  ASSERT_EQ(appended_to(machine), Nodes{2});
+  ASSERT_EQ(machine.receivers<Append>(), Nodes{2});
   EXPECT_EQ(machine.sent<Append>()[0].second.entries.size(), 5U);
   machine.tick();
-  ASSERT_EQ(appended_to(machine), Nodes{3});
+  ASSERT_EQ(machine.receivers<Append>(), Nodes{3});
   EXPECT_EQ(machine.sent<Append>()[0].second.commit, Index(7));
   EXPECT_EQ(machine.time - before, interval);
 }
@@ -61,10 +55,10 @@ TEST(RaftPacing, AFollowerThatIsLateIsReplaced) {
   machine.sync();
   EXPECT_EQ(machine->next_deadline(), machine.time + interval / 4);
   machine.tick();
-  EXPECT_EQ(appended_to(machine), Nodes{2});
+  EXPECT_EQ(machine.receivers<Append>(), Nodes{2});
   machine.accept(2, 3);
   machine.propose();
-  EXPECT_EQ(appended_to(machine), Nodes{2});
+  EXPECT_EQ(machine.receivers<Append>(), Nodes{2});
 }
 
 TEST(RaftPacing, TwoFollowersCommitWithoutTheLeadersDisk) {
@@ -76,17 +70,17 @@ TEST(RaftPacing, TwoFollowersCommitWithoutTheLeadersDisk) {
   machine.accept(2, 3);
   EXPECT_EQ(machine->commit(), Index(3));
   machine.propose();
-  EXPECT_EQ(appended_to(machine), (Nodes{2, 3}));
+  EXPECT_EQ(machine.receivers<Append>(), (Nodes{2, 3}));
 }
 
 TEST(RaftPacing, EndsWhenTheFollowerIsNeeded) {
   const std::vector<Input> reasons = {PeerDown{NodeId(3)}, EagerCommit{NodeId(2), Index(2)},
                                       TransferLeadership{NodeId(2)}};
-  for (Input reason : reasons) {
+  for (const Input& reason : reasons) {
     LoneMachine machine = busy_leader();
     machine.propose();
-    machine.turn(std::move(reason));
-    EXPECT_EQ(appended_to(machine), Nodes{2});
+    machine.turn(reason);
+    EXPECT_EQ(machine.receivers<Append>(), Nodes{2});
   }
 }
 
@@ -96,18 +90,15 @@ TEST(RaftPacing, AFollowerThatReadsGetsWhatItMustApply) {
   machine.sync();
   machine.accept(3, 3);
   machine.hear(2, 1, ReadIndexRequest{1});
-  ASSERT_EQ(appended_to(machine), Nodes{2});
+  ASSERT_EQ(machine.receivers<Append>(), Nodes{2});
   EXPECT_EQ(machine.sent<Append>()[0].second.commit, Index(3));
 }
 
 TEST(RaftPacing, TheLongerLogStandsWhenAShorterOneMissesTheLeader) {
   LoneMachine machine(paced());
-  Append append;
-  append.entries.push_back(entry_of(Term(1), Index(1)).bytes);
-  machine.hear(2, 1, append);
+  machine.hear(2, 1, append_of(0, 0, {1}));
   machine.sync();
-  VoteRequest empty_log;
-  empty_log.pre_vote = true;
+  const VoteRequest empty_log = vote_request(0, 0, true);
   machine.hear(3, 2, empty_log);
   EXPECT_GT(machine->next_deadline(), machine.time) << "it hears the leader itself";
   machine.pass(Options().election_timeout_min);

@@ -9,16 +9,6 @@
 namespace coterie::raft {
 namespace {
 
-VoteRequest request(uint64_t last_index, uint64_t last_term, bool pre_vote = false,
-                    bool transfer = false) {
-  VoteRequest asked;
-  asked.pre_vote = pre_vote;
-  asked.transfer = transfer;
-  asked.last_index = Index(last_index);
-  asked.last_term = Term(last_term);
-  return asked;
-}
-
 TEST(RaftPaperSection51, ServersStartAsFollowers) {
   LoneMachine machine;
   EXPECT_EQ(machine->role(), Role::follower);
@@ -43,19 +33,11 @@ TEST(RaftPaperSection51, WhoHearsANewerTermBecomesItsFollower) {
 }
 
 TEST(RaftPaperSection51, ARequestOfAnOlderTermIsRejectedAndToldTheNewer) {
-  LoneOptions options = with_log({1, 2});
-  options.hard_state.term = Term(5);
-  LoneMachine machine(options);
-  Append append;
-  append.previous_index = Index(2);
-  append.previous_term = Term(2);
-  append.entries.push_back(entry_of(Term(4), Index(3)).bytes);
-  machine.hear(2, 4, append);
+  LoneMachine machine({.hard_state = {Term(5), {}, false}, .log = {1, 2}});
+  machine.hear(2, 4, append_of(2, 2, {4}));
   EXPECT_EQ(machine->last_index(), Index(2));
   EXPECT_EQ(machine->leader(), NodeId(0));
-  const auto replies = machine.sent<AppendReply>();
-  ASSERT_EQ(replies.size(), 1U);
-  EXPECT_FALSE(replies[0].second.accepted);
+  EXPECT_FALSE(machine.only<AppendReply>().accepted);
   EXPECT_EQ(machine.out.messages[0].term, Term(5));
 }
 
@@ -75,9 +57,7 @@ TEST(RaftPaperSection52, ALeaderSendsHeartbeatsToAll) {
   machine.accept(2, 1);
   machine.accept(3, 1);
   machine.tick();
-  std::set<uint64_t> to;
-  for (const auto& [node, heartbeat] : machine.sent<Heartbeat>()) to.insert(node);
-  EXPECT_EQ(to, (std::set<uint64_t>{2, 3}));
+  EXPECT_EQ(machine.receivers<Heartbeat>(), (std::vector<uint64_t>{2, 3}));
 }
 
 TEST(RaftPaperSection52, AFollowerThatHearsNothingStandsForElection) {
@@ -112,8 +92,7 @@ TEST(RaftPaperSection52, AHeartbeatKeepsAFollowerQuiet) {
 TEST(RaftPaperSection52, ElectionTimeoutsAreRandom) {
   std::set<int64_t> waits;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
-    LoneOptions options;
-    options.seed = seed;
+    const LoneOptions options{.seed = seed};
     LoneMachine machine(options);
     const Duration wait = machine->next_deadline() - machine.time;
     EXPECT_GE(wait, options.raft.election_timeout_min);
@@ -125,9 +104,7 @@ TEST(RaftPaperSection52, ElectionTimeoutsAreRandom) {
 
 TEST(RaftPaperSection52, AMajorityElectsALeader) {
   for (uint64_t count = 1; count <= 7; ++count) {
-    LoneOptions options;
-    options.voters = count;
-    LoneMachine machine(options);
+    LoneMachine machine({.voters = count});
     machine.tick();
     for (uint64_t node = 2; node <= count; ++node) machine.hear(node, 1, VoteReply{true, true});
     machine.sync();
@@ -141,9 +118,7 @@ TEST(RaftPaperSection52, AMajorityElectsALeader) {
 }
 
 TEST(RaftPaperSection52, TheSameVoterIsCountedOnce) {
-  LoneOptions options;
-  options.voters = 5;
-  LoneMachine machine(options);
+  LoneMachine machine({.voters = 5});
   machine.tick();
   for (int i = 0; i < 3; ++i) machine.hear(2, 1, VoteReply{true, true});
   EXPECT_EQ(machine->role(), Role::pre_candidate);
@@ -151,22 +126,21 @@ TEST(RaftPaperSection52, TheSameVoterIsCountedOnce) {
 
 TEST(RaftPaperSection52, AVoteIsGivenOnceATermToTheFirstWhoAsks) {
   LoneMachine machine;
-  machine.hear(2, 1, request(0, 0));
+  machine.hear(2, 1, vote_request(0, 0));
   machine.sync();
-  ASSERT_EQ(machine.sent<VoteReply>().size(), 1U);
-  EXPECT_TRUE(machine.sent<VoteReply>()[0].second.granted);
-  machine.hear(3, 1, request(5, 1));
+  EXPECT_TRUE(machine.only<VoteReply>().granted);
+  machine.hear(3, 1, vote_request(5, 1));
   EXPECT_FALSE(machine.sent<VoteReply>()[0].second.granted);
-  machine.hear(2, 1, request(0, 0));
+  machine.hear(2, 1, vote_request(0, 0));
   EXPECT_TRUE(machine.sent<VoteReply>()[0].second.granted) << "asked again by the same";
-  machine.hear(3, 2, request(0, 0));
+  machine.hear(3, 2, vote_request(0, 0));
   machine.sync();
   EXPECT_TRUE(machine.sent<VoteReply>()[0].second.granted) << "in a newer term";
 }
 
 TEST(RaftPaperSection52, AVoteIsDurableBeforeItIsGiven) {
   LoneMachine machine;
-  machine.hear(2, 1, request(0, 0));
+  machine.hear(2, 1, vote_request(0, 0));
   EXPECT_TRUE(machine.out.messages.empty());
   ASSERT_EQ(machine.out.writes.size(), 1U);
   EXPECT_EQ(machine.out.writes[0].hard_state->vote, replica_of(2));
@@ -175,18 +149,14 @@ TEST(RaftPaperSection52, AVoteIsDurableBeforeItIsGiven) {
 }
 
 TEST(RaftPaperSection52, AVoteIsRememberedAfterARestart) {
-  LoneOptions options;
-  options.hard_state = {Term(4), replica_of(3), false};
-  LoneMachine machine(options);
-  machine.hear(2, 4, request(0, 0));
+  LoneMachine machine({.hard_state = {Term(4), replica_of(3), false}});
+  machine.hear(2, 4, vote_request(0, 0));
   EXPECT_FALSE(machine.sent<VoteReply>()[0].second.granted);
 }
 
 TEST(RaftPaperSection52, ACandidateThatHearsTheLeaderOfItsTermFollows) {
   LoneMachine machine;
-  machine.tick();
-  machine.hear(2, 1, VoteReply{true, true});
-  machine.sync();
+  machine.stand();
   ASSERT_EQ(machine->role(), Role::candidate);
   machine.hear(3, 1, Heartbeat{});
   EXPECT_EQ(machine->role(), Role::follower);
@@ -197,9 +167,7 @@ TEST(RaftPaperSection52, ACandidateThatHearsTheLeaderOfItsTermFollows) {
 
 TEST(RaftPaperSection52, ASplitVoteEndsInANewElection) {
   LoneMachine machine;
-  machine.tick();
-  machine.hear(2, 1, VoteReply{true, true});
-  machine.sync();
+  machine.stand();
   machine.tick();
   EXPECT_EQ(machine->role(), Role::pre_candidate);
   EXPECT_EQ(machine->term(), Term(1));
@@ -210,9 +178,7 @@ TEST(RaftPaperSection52, ASplitVoteEndsInANewElection) {
 
 TEST(RaftPaperSection52, RefusedByAMajorityACandidateTriesAgainSoon) {
   LoneMachine machine;
-  machine.tick();
-  machine.hear(2, 1, VoteReply{true, true});
-  machine.sync();
+  machine.stand();
   machine.hear(2, 1, VoteReply{false, false});
   EXPECT_EQ(machine->role(), Role::candidate);
   machine.hear(3, 1, VoteReply{false, false});
@@ -233,11 +199,9 @@ TEST(RaftPaperSection541, OnlyALogThatIsAtLeastAsUpToDateGetsAVote) {
   };
   for (const Case& one : cases) {
     LoneMachine machine(with_log(one.ours));
-    machine.hear(2, 9, request(one.last_index, one.last_term));
+    machine.hear(2, 9, vote_request(one.last_index, one.last_term));
     machine.sync();
-    const auto replies = machine.sent<VoteReply>();
-    ASSERT_EQ(replies.size(), 1U);
-    EXPECT_EQ(replies[0].second.granted, one.granted)
+    EXPECT_EQ(machine.only<VoteReply>().granted, one.granted)
         << one.last_index << " of term " << one.last_term;
     EXPECT_EQ(machine->term(), Term(9)) << "the newer term counts all the same";
   }
@@ -246,13 +210,12 @@ TEST(RaftPaperSection541, OnlyALogThatIsAtLeastAsUpToDateGetsAVote) {
 TEST(RaftDissertationSection96, APreVoteChangesNothing) {
   LoneMachine machine(with_log({1, 1}));
   const uint64_t before = machine->digest();
-  machine.hear(2, 2, request(2, 1, true));
-  ASSERT_EQ(machine.sent<VoteReply>().size(), 1U);
-  EXPECT_TRUE(machine.sent<VoteReply>()[0].second.granted);
+  machine.hear(2, 2, vote_request(2, 1, true));
+  EXPECT_TRUE(machine.only<VoteReply>().granted);
   EXPECT_EQ(machine.out.messages[0].term, Term(2));
   EXPECT_TRUE(machine.out.writes.empty());
   EXPECT_EQ(machine->digest(), before);
-  machine.hear(3, 2, request(1, 1, true));
+  machine.hear(3, 2, vote_request(1, 1, true));
   EXPECT_FALSE(machine.sent<VoteReply>()[0].second.granted) << "a shorter log";
   EXPECT_EQ(machine->digest(), before);
 }
@@ -269,39 +232,34 @@ TEST(RaftDissertationSection96, WithoutAMajorityOfPreVotesTheTermDoesNotRise) {
 }
 
 TEST(RaftDissertationSection423, WhoHearsALeaderRefusesVotesAndKeepsItsTerm) {
-  LoneMachine machine;
-  machine.hear(2, 1, Heartbeat{});
-  machine.sync();
+  LoneMachine machine = new_follower();
   machine.pass(milliseconds(299));
-  machine.hear(3, 2, request(9, 1, true));
+  machine.hear(3, 2, vote_request(9, 1, true));
   EXPECT_FALSE(machine.sent<VoteReply>()[0].second.granted);
-  machine.hear(3, 2, request(9, 1));
+  machine.hear(3, 2, vote_request(9, 1));
   EXPECT_TRUE(machine.out.messages.empty());
   EXPECT_EQ(machine->term(), Term(1));
   machine.pass(milliseconds(1));
-  machine.hear(3, 2, request(9, 1));
+  machine.hear(3, 2, vote_request(9, 1));
   EXPECT_EQ(machine->term(), Term(2)) << "the lease has ended";
 }
 
 TEST(RaftDissertationSection423, ALeaderIsNotDisturbedEither) {
   LoneMachine machine;
   machine.lead();
-  machine.hear(3, 2, request(9, 1));
+  machine.hear(3, 2, vote_request(9, 1));
   EXPECT_EQ(machine->role(), Role::leader);
 }
 
 TEST(RaftDissertationSection423, ATransferIsNotHeldUpByTheLease) {
-  LoneMachine machine;
-  machine.hear(2, 1, Heartbeat{});
-  machine.sync();
-  machine.hear(3, 2, request(9, 1, false, true));
+  LoneMachine machine = new_follower();
+  machine.hear(3, 2, vote_request(9, 1, false, true));
   machine.sync();
   EXPECT_TRUE(machine.sent<VoteReply>()[0].second.granted);
 }
 
 TEST(RaftDissertationSection62, ALeaderThatHearsNoMajorityStepsDown) {
-  LoneOptions options;
-  options.voters = 5;
+  const LoneOptions options{.voters = 5};
   LoneMachine machine(options);
   machine.lead();
   machine.sync();
@@ -328,14 +286,12 @@ TEST(RaftDissertationSection62, ALeaderThatHearsAMajorityStays) {
 }
 
 TEST(RaftElection, TheLeadersClosedConnectionStartsThePreVoteEarly) {
-  LoneMachine machine;
-  machine.hear(2, 1, Heartbeat{});
-  machine.sync();
+  LoneMachine machine = new_follower();
   machine.turn(PeerDown{NodeId(3)});
   EXPECT_GE(machine->next_deadline() - machine.time, milliseconds(300)) << "not the leader's";
   machine.turn(PeerDown{NodeId(2)});
   EXPECT_LT(machine->next_deadline() - machine.time, Options().heartbeat_interval);
-  machine.hear(3, 2, request(0, 0, true));
+  machine.hear(3, 2, vote_request(0, 0, true));
   EXPECT_TRUE(machine.sent<VoteReply>()[0].second.granted) << "the lease is over";
   machine.tick();
   EXPECT_EQ(machine->role(), Role::pre_candidate);
@@ -344,16 +300,14 @@ TEST(RaftElection, TheLeadersClosedConnectionStartsThePreVoteEarly) {
 TEST(RaftElection, OfTwoEqualPreCandidatesTheSmallerNodeGoesFirst) {
   LoneMachine machine;
   machine.tick();
-  machine.hear(2, 1, request(0, 0, true));
+  machine.hear(2, 1, vote_request(0, 0, true));
   EXPECT_FALSE(machine.sent<VoteReply>()[0].second.granted);
-  machine.hear(2, 1, request(1, 1, true));
+  machine.hear(2, 1, vote_request(1, 1, true));
   EXPECT_TRUE(machine.sent<VoteReply>()[0].second.granted) << "its log is longer";
 }
 
 TEST(RaftElection, ASingleVoterLeadsAlone) {
-  LoneOptions options;
-  options.voters = 1;
-  LoneMachine machine(options);
+  LoneMachine machine({.voters = 1});
   EXPECT_EQ(machine->next_deadline(), machine.time) << "at once";
   machine.tick();
   EXPECT_EQ(machine->role(), Role::candidate);
@@ -375,9 +329,7 @@ TEST(RaftElection, NoCandidateWhileItsDiskHangs) {
 }
 
 TEST(RaftElection, ALearnerAndAStrangerDoNotStand) {
-  LoneOptions options;
-  options.membership = voters(3);
-  options.membership->members[0].voter = false;
+  LoneOptions options{.membership = with_learner(3, 1)};
   LoneMachine learner(options);
   learner.tick();
   EXPECT_EQ(learner->role(), Role::follower);
@@ -386,18 +338,15 @@ TEST(RaftElection, ALearnerAndAStrangerDoNotStand) {
   LoneMachine stranger(options);
   stranger.tick();
   EXPECT_EQ(stranger->role(), Role::follower);
-  stranger.hear(2, 5, request(9, 4));
+  stranger.hear(2, 5, vote_request(9, 4));
   stranger.sync();
   EXPECT_FALSE(stranger.sent<VoteReply>()[0].second.granted);
 }
 
 // Its promotion may be in the candidate's log and not yet in its own.
 TEST(RaftElection, ALearnerThatIsAskedMayVote) {
-  LoneOptions options;
-  options.membership = voters(3);
-  options.membership->members[0].voter = false;
-  LoneMachine learner(options);
-  learner.hear(2, 5, request(9, 4));
+  LoneMachine learner({.membership = with_learner(3, 1)});
+  learner.hear(2, 5, vote_request(9, 4));
   learner.sync();
   EXPECT_TRUE(learner.sent<VoteReply>()[0].second.granted);
 }
@@ -405,8 +354,8 @@ TEST(RaftElection, ALearnerThatIsAskedMayVote) {
 TEST(RaftElection, WhatIsMeantForAnotherReplicaOrGroupIsNotHeard) {
   LoneMachine machine;
   const uint64_t before = machine->digest();
-  Message message{lone_group,     NodeId(2), replica_of(2), NodeId(1),
-                  replica_of(99), Term(5),   request(9, 4)};
+  Message message{lone_group,     NodeId(2), replica_of(2),     NodeId(1),
+                  replica_of(99), Term(5),   vote_request(9, 4)};
   machine.turn(ReceivedMessage{message});
   message.to = replica_of(1);
   message.group = GroupId(8);

@@ -7,17 +7,6 @@
 namespace coterie::raft {
 namespace {
 
-Append append_of(uint64_t previous_index, uint64_t previous_term,
-                 const std::vector<uint64_t>& terms, uint64_t commit = 0) {
-  Append append;
-  append.previous_index = Index(previous_index);
-  append.previous_term = Term(previous_term);
-  append.commit = Index(commit);
-  uint64_t index = previous_index;
-  for (uint64_t term : terms) append.entries.push_back(entry_of(Term(term), Index(++index)).bytes);
-  return append;
-}
-
 TEST(RaftPaperSection53, ALeaderSendsWhatIsProposedAtOnceToAll) {
   LoneMachine machine;
   machine.lead();
@@ -56,9 +45,7 @@ TEST(RaftDissertationSection1021, TheOthersMayCommitWithoutIt) {
 
 TEST(RaftPaperSection53, AnEntryIsCommittedOnceAMajorityHasIt) {
   for (uint64_t count : {1, 3, 5, 7}) {
-    LoneOptions options;
-    options.voters = count;
-    LoneMachine machine(options);
+    LoneMachine machine({.voters = count});
     machine.lead();
     machine.sync();
     for (uint64_t node = 2; node <= count; ++node) {
@@ -129,9 +116,7 @@ TEST(RaftPaperSection53, AFollowerRefusesWhatLeavesAGapOrFollowsAnotherEntry) {
     append.round = 1;
     machine.hear(2, 3, append);
     machine.sync();
-    const auto replies = machine.sent<AppendReply>();
-    ASSERT_EQ(replies.size(), 1U);
-    const AppendReply& reply = replies[0].second;
+    const AppendReply& reply = machine.only<AppendReply>();
     EXPECT_EQ(reply.accepted, one.accepted)
         << one.previous_index << " of term " << one.previous_term;
     if (one.accepted) {
@@ -162,9 +147,7 @@ TEST(RaftPaperFigure7, EveryLogIsBroughtInLine) {
                                                  {1, 1, 1, 4, 4, 4, 4},
                                                  {1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3}};
   for (const std::vector<uint64_t>& log : follower_logs) {
-    LoneOptions options = with_log(leader_log);
-    options.hard_state.term = Term(7);
-    LoneMachine leader(options);
+    LoneMachine leader({.hard_state = {Term(7), {}, false}, .log = leader_log});
     leader.lead();
     LoneMachine follower(with_log(log));
     // Node 3 stands for the follower: what the leader tells it, the other machine hears from
@@ -172,12 +155,9 @@ TEST(RaftPaperFigure7, EveryLogIsBroughtInLine) {
     int rounds = 0;
     while (leader->progress().at(NodeId(3)).match != Index(11)) {
       ASSERT_LT(++rounds, 8) << "the hint skips a term a step";
-      std::optional<Append> told;
-      for (const auto& [node, append] : leader.sent<Append>()) {
-        if (node == 3) told = append;
-      }
-      ASSERT_TRUE(told.has_value());
-      follower.hear(2, 8, *told);
+      const auto told = leader.sent_to<Append>(3);
+      ASSERT_FALSE(told.empty());
+      follower.hear(2, 8, told.back());
       follower.sync();
       const auto replies = follower.sent<AppendReply>();
       ASSERT_FALSE(replies.empty());
@@ -213,15 +193,12 @@ TEST(RaftPaperSection53, EntriesAreAcknowledgedOnceDurable) {
   machine.hear(2, 1, append_of(0, 0, {1, 1}));
   EXPECT_TRUE(machine.sent<AppendReply>().empty());
   machine.sync();
-  const auto replies = machine.sent<AppendReply>();
-  ASSERT_EQ(replies.size(), 1U);
-  EXPECT_EQ(replies[0].second.durable, Index(2));
+  EXPECT_EQ(machine.only<AppendReply>().durable, Index(2));
   // Asked with a round, it says at once what it has, and what of it is durable.
   Append asked = append_of(2, 1, {1});
   asked.round = 3;
   machine.hear(2, 1, asked);
-  ASSERT_EQ(machine.sent<AppendReply>().size(), 1U);
-  EXPECT_EQ(machine.sent<AppendReply>()[0].second.durable, Index(2));
+  EXPECT_EQ(machine.only<AppendReply>().durable, Index(2));
   EXPECT_EQ(machine.sent<AppendReply>()[0].second.matched, Index(3));
   EXPECT_EQ(machine.sent<AppendReply>()[0].second.round, 3U);
 }
@@ -241,15 +218,9 @@ TEST(RaftPaperSection53, AnOldWriteDoesNotVouchForNewEntries) {
 TEST(RaftPaperSection53, ALeaderBacksUpByTheHint) {
   LoneMachine machine(with_log({1, 1, 1, 1, 3, 3, 3}));
   machine.lead();
-  AppendReply reply;
-  reply.rejected = Index(7);
-  reply.hint_index = Index(6);
-  reply.hint_term = Term(2);
-  reply.incarnation = 5;
-  machine.hear(2, 4, reply);
-  const auto appends = machine.sent<Append>();
-  ASSERT_EQ(appends.size(), 1U);
-  EXPECT_EQ(appends[0].second.previous_index, Index(4)) << "its last entry of a term not above 2";
+  machine.hear(2, 4, rejection(7, 6, 2, 5));
+  EXPECT_EQ(machine.only<Append>().previous_index, Index(4))
+      << "its last entry of a term not above 2";
 }
 
 TEST(RaftPaperSection8, ALeaderBeginsItsTermWithAnEntry) {
@@ -270,16 +241,13 @@ TEST(RaftReplication, OneMessageCarriesAllOfATurnWithinItsBound) {
   LoneMachine machine(options);
   machine.lead();
   machine.accept(2, 1);
-  machine.out.clear();
-  for (uint64_t i = 2; i <= 8; ++i)
-    machine.raft().step(Propose{entry_of(Term(1), Index(i))}, machine.now(), machine.out);
-  machine.raft().flush(machine.now(), machine.out);
+  std::vector<Input> proposals;
+  for (uint64_t i = 2; i <= 8; ++i) proposals.emplace_back(Propose{entry_of(Term(1), Index(i))});
+  machine.turn_with(proposals);
   ASSERT_EQ(machine.out.writes.size(), 1U);
   EXPECT_EQ(machine.out.writes[0].entries.size(), 7U);
   std::vector<size_t> sizes;
-  for (const auto& [node, append] : machine.sent<Append>()) {
-    if (node == 2) sizes.push_back(append.entries.size());
-  }
+  for (const Append& append : machine.sent_to<Append>(2)) sizes.push_back(append.entries.size());
   EXPECT_EQ(sizes, (std::vector<size_t>{3, 3, 1}));
 }
 
@@ -302,14 +270,12 @@ TEST(RaftReplication, TheWindowBoundsWhatIsInFlight) {
   size_t sent = 0;
   for (int i = 0; i < 5; ++i) {
     machine.propose();
-    for (const auto& [node, append] : machine.sent<Append>())
-      sent += node == 2 ? append.entries.size() : 0;
+    for (const Append& append : machine.sent_to<Append>(2)) sent += append.entries.size();
   }
   EXPECT_EQ(sent, 2U);
   EXPECT_EQ(machine->progress().at(NodeId(2)).in_flight_bytes, 2 * (entry_header_bytes + 1));
   machine.accept(2, 3);
-  ASSERT_EQ(machine.sent<Append>().size(), 1U);
-  EXPECT_EQ(machine.sent<Append>()[0].second.entries.size(), 3U) << "what waited goes together";
+  EXPECT_EQ(machine.only<Append>().entries.size(), 3U) << "what waited goes together";
 }
 
 TEST(RaftReplication, TheWindowBoundsBytesToo) {
@@ -330,8 +296,7 @@ TEST(RaftReplication, AProbeIsOneMessageUntilItIsAnswered) {
     EXPECT_TRUE(machine.sent<Append>().empty());
   }
   machine.accept(2, 1);
-  ASSERT_EQ(machine.sent<Append>().size(), 1U);
-  EXPECT_EQ(machine.sent<Append>()[0].second.entries.size(), 3U);
+  EXPECT_EQ(machine.only<Append>().entries.size(), 3U);
 }
 
 TEST(RaftReplication, ALostAppendIsNoticedByTheNextHeartbeat) {
@@ -341,21 +306,12 @@ TEST(RaftReplication, ALostAppendIsNoticedByTheNextHeartbeat) {
   machine.accept(3, 2);
   machine.tick();
   machine.tick();
-  std::optional<Append> asked;
-  for (const auto& [node, append] : machine.sent<Append>()) {
-    if (node == 2) asked = append;
-  }
-  ASSERT_TRUE(asked.has_value());
-  EXPECT_TRUE(asked->entries.empty());
-  EXPECT_EQ(asked->previous_index, Index(2));
-  AppendReply reply;
-  reply.rejected = Index(2);
-  reply.hint_index = Index(1);
-  reply.hint_term = Term(1);
-  reply.incarnation = 1002;
-  machine.hear(2, 1, reply);
-  ASSERT_EQ(machine.sent<Append>().size(), 1U);
-  EXPECT_EQ(machine.sent<Append>()[0].second.entries.size(), 1U);
+  const auto asked = machine.sent_to<Append>(2);
+  ASSERT_FALSE(asked.empty());
+  EXPECT_TRUE(asked.back().entries.empty());
+  EXPECT_EQ(asked.back().previous_index, Index(2));
+  machine.hear(2, 1, rejection(2, 1, 1, 1002));
+  EXPECT_EQ(machine.only<Append>().entries.size(), 1U);
 }
 
 TEST(RaftReplication, WhatWasInFlightIsSentAgainWhenTheLinkIsBack) {
@@ -364,8 +320,7 @@ TEST(RaftReplication, WhatWasInFlightIsSentAgainWhenTheLinkIsBack) {
   machine.accept(2, 1);
   machine.propose();
   machine.turn(PeerUp{NodeId(2)});
-  ASSERT_EQ(machine.sent<Append>().size(), 1U);
-  EXPECT_EQ(machine.sent<Append>()[0].second.previous_index, Index(1));
+  EXPECT_EQ(machine.only<Append>().previous_index, Index(1));
   EXPECT_EQ(machine.sent<Append>()[0].second.entries.size(), 1U);
 }
 
@@ -397,18 +352,20 @@ std::vector<uint64_t> told_of(const LoneMachine& machine, uint64_t commit) {
   return nodes;
 }
 
-LoneOptions notice_after(Duration delay) {
+// Both followers have its first entry, and node 3 had it first.
+LoneMachine leader_with_notices_after(Duration delay) {
   LoneOptions options;
   options.raft.commit_notice_delay = delay;
-  return options;
-}
-
-TEST(RaftCommitNotice, FollowersHearOfACommitAtOnce) {
-  LoneMachine machine;
+  LoneMachine machine(options);
   machine.lead();
   machine.sync();
   machine.accept(3, 1);
   machine.accept(2, 1);
+  return machine;
+}
+
+TEST(RaftCommitNotice, FollowersHearOfACommitAtOnce) {
+  LoneMachine machine = leader_with_notices_after(Options().commit_notice_delay);
   machine.propose();
   machine.sync();
   machine.accept(2, 2);
@@ -418,11 +375,7 @@ TEST(RaftCommitNotice, FollowersHearOfACommitAtOnce) {
 }
 
 TEST(RaftCommitNotice, MayBeDelayedUntilItsTime) {
-  LoneMachine machine(notice_after(milliseconds(5)));
-  machine.lead();
-  machine.sync();
-  machine.accept(3, 1);
-  machine.accept(2, 1);
+  LoneMachine machine = leader_with_notices_after(milliseconds(5));
   machine.propose();
   machine.sync();
   machine.accept(2, 2);
@@ -434,11 +387,7 @@ TEST(RaftCommitNotice, MayBeDelayedUntilItsTime) {
 }
 
 TEST(RaftCommitNotice, IsPromptForWhoAsked) {
-  LoneMachine machine(notice_after(milliseconds(5)));
-  machine.lead();
-  machine.sync();
-  machine.accept(3, 1);
-  machine.accept(2, 1);
+  LoneMachine machine = leader_with_notices_after(milliseconds(5));
   machine.pass(milliseconds(5));
   machine.turn(Tick{});
   machine.propose();

@@ -15,6 +15,12 @@ uint64_t round_sent(const LoneMachine& machine) {
   return round;
 }
 
+void read_in_one_turn(LoneMachine& machine, uint64_t count) {
+  std::vector<Input> reads;
+  for (uint64_t i = 1; i <= count; ++i) reads.emplace_back(ReadIndex{i});
+  machine.turn_with(reads);
+}
+
 TEST(RaftDissertationSection64, AReadIsServedOnceAMajorityConfirmedTheLeader) {
   LoneMachine machine = ready_leader();
   machine.turn(ReadIndex{10});
@@ -30,9 +36,7 @@ TEST(RaftDissertationSection64, AReadIsServedOnceAMajorityConfirmedTheLeader) {
 
 TEST(RaftDissertationSection64, OneRoundServesAllReadsOfATurn) {
   LoneMachine machine = ready_leader();
-  machine.out.clear();
-  for (uint64_t i = 1; i <= 100; ++i) machine.raft().step(ReadIndex{i}, machine.now(), machine.out);
-  machine.raft().flush(machine.now(), machine.out);
+  read_in_one_turn(machine, 100);
   EXPECT_EQ(machine.out.messages.size(), 1U);
   machine.hear(machine.out.messages[0].to_node.value, 1,
                HeartbeatReply{round_sent(machine), false, 0});
@@ -41,10 +45,7 @@ TEST(RaftDissertationSection64, OneRoundServesAllReadsOfATurn) {
 
 TEST(RaftDissertationSection64, ARoundRidesOnAnAppend) {
   LoneMachine machine = ready_leader();
-  machine.out.clear();
-  machine.raft().step(ReadIndex{1}, machine.now(), machine.out);
-  machine.raft().step(Propose{entry_of(Term(1), Index(2))}, machine.now(), machine.out);
-  machine.raft().flush(machine.now(), machine.out);
+  machine.turn_with({ReadIndex{1}, Propose{entry_of(Term(1), Index(2))}});
   EXPECT_TRUE(machine.sent<Heartbeat>().empty());
   EXPECT_EQ(machine.sent<Append>().size(), 2U);
   EXPECT_GT(round_sent(machine), 1U);
@@ -70,9 +71,7 @@ TEST(RaftDissertationSection64, TheOtherIsAskedWhenTheFirstIsLate) {
   machine.turn(ReadIndex{1});
   const uint64_t first = machine.out.messages[0].to_node.value;
   machine.tick();
-  std::vector<uint64_t> asked;
-  for (const auto& [node, heartbeat] : machine.sent<Heartbeat>()) asked.push_back(node);
-  EXPECT_EQ(asked, (std::vector<uint64_t>{2, 3}))
+  EXPECT_EQ(machine.receivers<Heartbeat>(), (std::vector<uint64_t>{2, 3}))
       << "long before the next heartbeat, and the first was " << first;
   EXPECT_LE((machine.time - machine->next_deadline()).ns, 0);
 }
@@ -107,9 +106,7 @@ TEST(RaftPaperSection8, ADeposedLeaderServesNoRead) {
 }
 
 TEST(RaftDissertationSection64, ASingleVoterAnswersAtOnce) {
-  LoneOptions options;
-  options.voters = 1;
-  LoneMachine machine(options);
+  LoneMachine machine({.voters = 1});
   machine.tick();
   machine.sync();
   machine.sync();
@@ -119,14 +116,9 @@ TEST(RaftDissertationSection64, ASingleVoterAnswersAtOnce) {
 }
 
 TEST(RaftDissertationSection64, AFollowerAsksTheLeaderOnceATurn) {
-  LoneMachine machine;
-  machine.hear(2, 1, Heartbeat{});
-  machine.sync();
-  machine.out.clear();
-  for (uint64_t i = 1; i <= 10; ++i) machine.raft().step(ReadIndex{i}, machine.now(), machine.out);
-  machine.raft().flush(machine.now(), machine.out);
-  ASSERT_EQ(machine.sent<ReadIndexRequest>().size(), 1U);
-  const uint64_t number = machine.sent<ReadIndexRequest>()[0].second.number;
+  LoneMachine machine = new_follower();
+  read_in_one_turn(machine, 10);
+  const uint64_t number = machine.only<ReadIndexRequest>().number;
   machine.hear(3, 1, ReadIndexReply{number, true, Index(9)});
   EXPECT_TRUE(machine.out.reads.empty()) << "not from the leader";
   machine.hear(2, 1, ReadIndexReply{number + 7, true, Index(9)});
@@ -139,9 +131,7 @@ TEST(RaftDissertationSection64, AFollowerAsksTheLeaderOnceATurn) {
 }
 
 TEST(RaftDissertationSection64, AFollowerAsksAgainWhenNoAnswerComes) {
-  LoneMachine machine;
-  machine.hear(2, 1, Heartbeat{});
-  machine.sync();
+  LoneMachine machine = new_follower();
   machine.turn(ReadIndex{1});
   machine.tick();
   EXPECT_EQ(machine.sent<ReadIndexRequest>().size(), 1U);
@@ -161,9 +151,7 @@ TEST(RaftDissertationSection64, WithoutALeaderAReadIsRefused) {
 }
 
 TEST(RaftDissertationSection64, TheLeaderAnswersFollowersAndTellsThemTheCommit) {
-  LoneOptions five;
-  five.voters = 5;
-  LoneMachine machine = ready_leader(five);
+  LoneMachine machine = ready_leader({.voters = 5});
   machine.hear(3, 1, ReadIndexRequest{77});
   const uint64_t round = round_sent(machine);
   machine.hear(2, 1, HeartbeatReply{round, false, 0});
@@ -178,16 +166,12 @@ TEST(RaftFollowerReads, NeedNoRoundAmongThreeVoters) {
   LoneMachine machine = ready_leader();
   machine.hear(3, 1, ReadIndexRequest{77});
   EXPECT_EQ(round_sent(machine), 0U);
-  ASSERT_EQ(machine.sent<ReadIndexReply>().size(), 1U);
-  EXPECT_TRUE(machine.sent<ReadIndexReply>()[0].second.granted);
+  EXPECT_TRUE(machine.only<ReadIndexReply>().granted);
   EXPECT_EQ(machine.sent<ReadIndexReply>()[0].second.index, Index(1));
 }
 
 TEST(RaftFollowerReads, NeedARoundWhenALearnerAsks) {
-  LoneOptions options;
-  options.membership = voters(4);
-  options.membership->members.back().voter = false;
-  LoneMachine machine = ready_leader(options);
+  LoneMachine machine = ready_leader({.membership = with_learner(4, 4)});
   machine.hear(4, 1, ReadIndexRequest{77});
   EXPECT_TRUE(machine.sent<ReadIndexReply>().empty());
   machine.hear(2, 1, HeartbeatReply{round_sent(machine), false, 0});
@@ -197,8 +181,7 @@ TEST(RaftFollowerReads, NeedARoundWhenALearnerAsks) {
 TEST(RaftDissertationSection64, WhoDoesNotLeadSaysSo) {
   LoneMachine machine;
   machine.hear(3, 0, ReadIndexRequest{77});
-  ASSERT_EQ(machine.sent<ReadIndexReply>().size(), 1U);
-  EXPECT_FALSE(machine.sent<ReadIndexReply>()[0].second.granted);
+  EXPECT_FALSE(machine.only<ReadIndexReply>().granted);
 }
 
 // Transfer -----------------------------------------------------------------------------------
@@ -267,9 +250,7 @@ TEST(RaftDissertationSection310, ItGivesUpAfterAnElectionTimeout) {
 }
 
 TEST(RaftDissertationSection310, WhoIsAskedStandsAtOnceWithoutAPreVote) {
-  LoneMachine machine;
-  machine.hear(2, 1, Heartbeat{});
-  machine.sync();
+  LoneMachine machine = new_follower();
   machine.hear(2, 1, TimeoutNow{});
   EXPECT_EQ(machine->role(), Role::candidate);
   EXPECT_EQ(machine->term(), Term(2));
@@ -279,14 +260,10 @@ TEST(RaftDissertationSection310, WhoIsAskedStandsAtOnceWithoutAPreVote) {
 }
 
 TEST(RaftDissertationSection310, WhoIsAskedWaitsForTheEntriesItLacks) {
-  LoneMachine machine;
-  machine.hear(2, 1, Heartbeat{});
-  machine.sync();
+  LoneMachine machine = new_follower();
   machine.hear(2, 1, TimeoutNow{Index(1)});
   EXPECT_EQ(machine->role(), Role::follower);
-  Append append;
-  append.entries.push_back(entry_of(Term(1), Index(1)).bytes);
-  machine.hear(2, 1, append);
+  machine.hear(2, 1, append_of(0, 0, {1}));
   EXPECT_EQ(machine->role(), Role::candidate);
 }
 

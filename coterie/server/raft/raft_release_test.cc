@@ -8,10 +8,7 @@ namespace {
 
 // Leads term 3 with ten entries; node 3 has not answered.
 LoneMachine leader() {
-  LoneOptions options;
-  options.hard_state.term = Term(2);
-  options.log = {1, 1, 2, 2};
-  LoneMachine machine(options);
+  LoneMachine machine(with_log({1, 1, 2, 2}));
   machine.lead();
   for (int i = 0; i < 5; ++i) machine.propose();
   machine.sync();
@@ -23,9 +20,7 @@ Compact snapshot_at(uint64_t index) { return {{Index(index), Term(3), {}, 50}, I
 
 void refuse_probe(LoneMachine& machine) {
   machine.pass(milliseconds(1));
-  AppendReply reply;
-  reply.rejected = machine->first_index().previous();
-  machine.hear(3, 3, reply);
+  machine.hear(3, 3, rejection(machine->first_index().previous().value, 0, 0, 0));
 }
 
 TEST(RaftRelease, TermsStayKnownUntilASnapshotHasThem) {
@@ -61,12 +56,10 @@ TEST(RaftRelease, AFollowerThatHoldsMoreThanWasKnownNeedsNone) {
   LoneMachine machine = leader();
   machine.turn(Release{Index(9)});
   machine.tick();
-  ASSERT_EQ(machine.sent<Append>().size(), 1U);
-  EXPECT_EQ(machine.sent<Append>()[0].second.previous_index, Index(8));
+  EXPECT_EQ(machine.only<Append>().previous_index, Index(8));
   machine.accept(3, 8);
   EXPECT_FALSE(machine->wants_snapshot());
-  ASSERT_EQ(machine.sent<Append>().size(), 1U);
-  EXPECT_EQ(machine.sent<Append>()[0].second.entries.size(), 2U);
+  EXPECT_EQ(machine.only<Append>().entries.size(), 2U);
 }
 
 TEST(RaftRelease, ATransferEndsWhenTheEntriesBehindItGo) {
@@ -83,8 +76,7 @@ TEST(RaftUnload, AFollowerIsProbedAtTheEndAndThenSentWhatTheOwnerReads) {
   LoneMachine machine = leader();
   machine.raft().unload_before(Index(9));
   machine.turn(PeerUp{NodeId(3)});
-  ASSERT_EQ(machine.sent<Append>().size(), 1U);
-  EXPECT_EQ(machine.sent<Append>()[0].second.previous_index, Index(8));
+  EXPECT_EQ(machine.only<Append>().previous_index, Index(8));
   refuse_probe(machine);
   machine.accept(3, 1);
   const Progress& peer = machine->progress().at(NodeId(3));
@@ -92,8 +84,7 @@ TEST(RaftUnload, AFollowerIsProbedAtTheEndAndThenSentWhatTheOwnerReads) {
 
   machine.out.clear();
   machine.raft().send_unloaded(NodeId(3), log_of({1, 1, 2, 2}), machine.now(), machine.out);
-  ASSERT_EQ(machine.sent<Append>().size(), 1U);
-  EXPECT_EQ(machine.sent<Append>()[0].second.previous_term, Term(1));
+  EXPECT_EQ(machine.only<Append>().previous_term, Term(1));
   EXPECT_EQ(machine.sent<Append>()[0].second.entries.size(), 3U);
   EXPECT_EQ(peer.next, Index(5));
 
@@ -102,19 +93,11 @@ TEST(RaftUnload, AFollowerIsProbedAtTheEndAndThenSentWhatTheOwnerReads) {
 }
 
 TEST(RaftUnload, ANewLeaderReplacesUnloadedEntries) {
-  LoneOptions options;
-  options.hard_state.term = Term(3);
-  options.log = {1, 1, 2, 3, 3};
-  LoneMachine machine(options);
+  LoneMachine machine(with_log({1, 1, 2, 3, 3}));
   machine.raft().unload_before(Index(5));
-  Append append;
-  append.previous_index = Index(2);
-  append.previous_term = Term(1);
-  append.commit = Index(4);
-  const std::vector entries{entry_of(Term(4), Index(3)), entry_of(Term(4), Index(4))};
-  append.entries = {entries[0].bytes, entries[1].bytes};
-  machine.hear(2, 4, append);
-  EXPECT_EQ(machine.out.committed, entries);
+  machine.hear(2, 4, append_of(2, 1, {4, 4}, 4));
+  EXPECT_EQ(machine.out.committed,
+            (std::vector{entry_of(Term(4), Index(3)), entry_of(Term(4), Index(4))}));
   machine.sync();
   machine.raft().unload_before(Index(4));
   EXPECT_EQ(machine->first_stored(), Index(1));

@@ -19,12 +19,7 @@ void commit_all(LoneMachine& machine) {
 }
 
 SnapshotPoint point_at(uint64_t index, uint64_t term) {
-  SnapshotPoint point;
-  point.index = Index(index);
-  point.term = Term(term);
-  point.membership = voters(3);
-  point.stamp_ms = 50;
-  return point;
+  return {Index(index), Term(term), voters(3), 50};
 }
 
 SnapshotChunk chunk_of(uint64_t index, uint64_t term, uint64_t offset, std::string_view data,
@@ -99,8 +94,7 @@ TEST(RaftPaperSection7, WhoIsTooFarBehindGetsASnapshotInChunks) {
   EXPECT_TRUE(machine->progress().at(NodeId(3)).snapshotting) << "received is not installed";
   machine.hear(3, 1, SnapshotReply{Index(10), 10, true, false});
   EXPECT_FALSE(machine->progress().at(NodeId(3)).snapshotting);
-  ASSERT_EQ(machine.sent<Append>().size(), 1U);
-  EXPECT_EQ(machine.sent<Append>()[0].second.previous_index, Index(10));
+  EXPECT_EQ(machine.only<Append>().previous_index, Index(10));
 }
 
 TEST(RaftPaperSection7, ChunksKeepWithinTheirWindow) {
@@ -116,9 +110,7 @@ TEST(RaftPaperSection7, HeartbeatsGoOnDuringASnapshot) {
   LoneMachine machine = snapshotting_leader();
   give(machine, "0123456789");
   machine.tick();
-  bool heard = false;
-  for (const auto& [node, heartbeat] : machine.sent<Heartbeat>()) heard = heard || node == 3;
-  EXPECT_TRUE(heard);
+  EXPECT_FALSE(machine.sent_to<Heartbeat>(3).empty());
 }
 
 TEST(RaftPaperSection7, ALostChunkIsSentAgain) {
@@ -135,32 +127,22 @@ TEST(RaftPaperSection7, ASnapshotThatCannotBeReadGivesWayToANewerOne) {
   machine.propose();
   machine.sync();
   machine.accept(2, 11);
-  machine.out.clear();
-  machine.raft().step(Compact{point_at(11, 1), Index(12)}, machine.now(), machine.out);
-  machine.raft().step(SnapshotData{NodeId(3), Index(10), 0, 0, Payload()}, machine.now(),
-                      machine.out);
-  machine.raft().flush(machine.now(), machine.out);
+  machine.turn_with(
+      {Compact{point_at(11, 1), Index(12)}, SnapshotData{NodeId(3), Index(10), 0, 0, Payload()}});
   ASSERT_EQ(machine.out.snapshot_reads.size(), 1U);
   EXPECT_EQ(machine.out.snapshot_reads[0].index, Index(11));
 }
 
 TEST(RaftPaperSection7, AFollowerInstallsItAndGoesOnBehindIt) {
-  LoneOptions options;
-  options.log = {1, 1};
-  options.hard_state.term = Term(1);
-  LoneMachine machine(options);
+  LoneMachine machine(with_log({1, 1}));
   machine.hear(2, 2, chunk_of(10, 2, 0, "01234", 10));
   machine.sync();
-  ASSERT_EQ(machine.sent<SnapshotReply>().size(), 1U);
-  EXPECT_EQ(machine.sent<SnapshotReply>()[0].second.next_offset_bytes, 5U);
+  EXPECT_EQ(machine.only<SnapshotReply>().next_offset_bytes, 5U);
   machine.hear(2, 2, chunk_of(10, 2, 5, "56789", 10));
   ASSERT_EQ(machine.out.snapshot_writes.size(), 1U);
   // While it is installed nothing is taken, but the leader hears of us.
-  Append append;
-  append.previous_index = Index(2);
-  append.previous_term = Term(1);
+  Append append = append_of(2, 1, {2});
   append.round = 4;
-  append.entries.push_back(entry_of(Term(2), Index(3)).bytes);
   machine.hear(2, 2, append);
   EXPECT_EQ(machine->last_index(), Index(2));
   EXPECT_EQ(machine.sent<HeartbeatReply>()[0].second.round, 4U);
@@ -171,9 +153,8 @@ TEST(RaftPaperSection7, AFollowerInstallsItAndGoesOnBehindIt) {
   EXPECT_EQ(machine->commit(), Index(10));
   EXPECT_EQ(machine->term_at(Index(10)), Term(2));
   EXPECT_TRUE(machine.out.committed.empty()) << "the snapshot holds them";
-  append.previous_index = Index(10);
-  append.previous_term = Term(2);
-  append.entries = {entry_of(Term(2), Index(11)).bytes};
+  append = append_of(10, 2, {2});
+  append.round = 4;
   machine.hear(2, 2, append);
   EXPECT_EQ(machine->last_index(), Index(11));
 }
@@ -183,8 +164,7 @@ TEST(RaftPaperSection7, ABadSnapshotIsAskedForAgain) {
   machine.hear(2, 2, chunk_of(10, 2, 0, "01", 2));
   machine.sync();
   machine.turn(SnapshotInstalled{point_at(10, 2), false});
-  ASSERT_EQ(machine.sent<SnapshotReply>().size(), 1U);
-  EXPECT_TRUE(machine.sent<SnapshotReply>()[0].second.refused);
+  EXPECT_TRUE(machine.only<SnapshotReply>().refused);
   machine.hear(2, 2, chunk_of(10, 2, 0, "01", 2));
   EXPECT_EQ(machine.out.snapshot_writes.size(), 1U);
 }
@@ -202,10 +182,7 @@ TEST(RaftPaperSection7, AChunkOutOfOrderIsNotTaken) {
 }
 
 TEST(RaftPaperSection7, WhoHasTheEntriesNeedsNoSnapshot) {
-  LoneOptions options;
-  options.log = {1, 1, 1};
-  options.hard_state.term = Term(1);
-  LoneMachine machine(options);
+  LoneMachine machine(with_log({1, 1, 1}));
   machine.hear(2, 1, chunk_of(2, 1, 0, "01", 10));
   EXPECT_TRUE(machine.out.snapshot_writes.empty());
   EXPECT_TRUE(machine.sent<SnapshotReply>()[0].second.installed);
@@ -214,10 +191,8 @@ TEST(RaftPaperSection7, WhoHasTheEntriesNeedsNoSnapshot) {
 }
 
 TEST(RaftRecovery, GoesOnBehindItsSnapshotAndKeepsEntriesBelow) {
-  LoneOptions options;
-  options.log = {1, 1, 2, 2, 2};
-  options.snapshot = point_at(3, 2);
-  options.hard_state.term = Term(2);
+  LoneOptions options{
+      .hard_state = {Term(2), {}, false}, .log = {1, 1, 2, 2, 2}, .snapshot = point_at(3, 2)};
   LoneMachine machine(options);
   EXPECT_EQ(machine->commit(), Index(3));
   EXPECT_EQ(machine->first_index(), Index(2));
@@ -225,10 +200,8 @@ TEST(RaftRecovery, GoesOnBehindItsSnapshotAndKeepsEntriesBelow) {
 }
 
 TEST(RaftRecovery, ALogThatDisagreesWithTheSnapshotIsNotUsed) {
-  LoneOptions options;
-  options.log = {1, 1, 1, 1};
-  options.snapshot = point_at(3, 2);
-  options.hard_state.term = Term(2);
+  LoneOptions options{
+      .hard_state = {Term(2), {}, false}, .log = {1, 1, 1, 1}, .snapshot = point_at(3, 2)};
   EXPECT_FALSE(agrees(options.snapshot, log_of(options.log)));
   LoneMachine machine(options);
   EXPECT_EQ(machine->last_index(), Index(3));
@@ -237,10 +210,7 @@ TEST(RaftRecovery, ALogThatDisagreesWithTheSnapshotIsNotUsed) {
 }
 
 TEST(RaftRecovery, ATermOlderThanTheLogIsMadeUp) {
-  LoneOptions options;
-  options.snapshot = point_at(3, 4);
-  options.hard_state = {Term(2), replica_of(3), false};
-  LoneMachine machine(options);
+  LoneMachine machine({.hard_state = {Term(2), replica_of(3), false}, .snapshot = point_at(3, 4)});
   EXPECT_EQ(machine->term(), Term(4));
   EXPECT_EQ(machine->hard_state().vote, ReplicaId());
   machine.turn(Tick{});
@@ -319,22 +289,14 @@ TEST(RaftDissertationSection41, AMemberIsTakenOutOnlyIfWhoIsLeftCanCommit) {
 
 TEST(RaftDissertationSection41, TheLatestMembershipInTheLogIsInForceAndTakenBackWithIt) {
   LoneMachine machine;
-  const Entry change =
-      entry_of(Term(1), Index(1), to_wire(voters(2)).view(), EntryKind::membership);
-  Append append;
-  append.entries.push_back(change.bytes);
-  machine.hear(2, 1, append);
+  machine.hear(2, 1, first_append(membership_entry(voters(2))));
   EXPECT_EQ(machine->membership(), voters(2));
-  Append other;
-  other.entries.push_back(entry_of(Term(2), Index(1)).bytes);
-  machine.hear(3, 2, other);
+  machine.hear(3, 2, append_of(0, 0, {2}));
   EXPECT_EQ(machine->membership(), voters(3));
 }
 
 TEST(RaftDissertationSection41, ALearnerFarBehindIsNotPromoted) {
-  LoneOptions options;
-  options.membership = voters(3);
-  options.membership->members.push_back({NodeId(4), replica_of(4), false});
+  LoneOptions options{.membership = with_learner(4, 4)};
   options.raft.promote_lag_max = 5;
   LoneMachine machine(options);
   machine.lead();
@@ -350,9 +312,7 @@ TEST(RaftDissertationSection41, ALearnerFarBehindIsNotPromoted) {
 
 TEST(RaftDissertationSection41, ALearnerThatIsOnlyAShortTimeBehindIsPromoted) {
   for (const Duration lag : {milliseconds(50), seconds(5)}) {
-    LoneOptions options;
-    options.membership = voters(1);
-    options.membership->members.push_back({NodeId(2), replica_of(2), false});
+    LoneOptions options{.membership = with_learner(2, 2)};
     options.raft.promote_lag_max = 5;
     LoneMachine machine(options);
     machine.lead();
@@ -368,33 +328,31 @@ TEST(RaftDissertationSection41, ALearnerThatIsOnlyAShortTimeBehindIsPromoted) {
 }
 
 TEST(RaftMembership, MalformedOnesAreRefused) {
-  const Entry good = entry_of(Term(1), Index(1), to_wire(voters(3)).view(), EntryKind::membership);
-  EXPECT_EQ(*Membership::from_entry(good), voters(3));
+  EXPECT_EQ(*Membership::from_entry(membership_entry(voters(3))), voters(3));
   Membership bad = voters(3);
   std::swap(bad.members[0], bad.members[1]);
-  EXPECT_FALSE(Membership::from_entry(
-      entry_of(Term(1), Index(1), to_wire(bad).view(), EntryKind::membership)));
-  EXPECT_FALSE(Membership::from_entry(
-      entry_of(Term(1), Index(1), to_wire(voters(members_max + 1)).view(), EntryKind::membership)));
+  EXPECT_FALSE(Membership::from_entry(membership_entry(bad)));
+  EXPECT_FALSE(Membership::from_entry(membership_entry(voters(members_max + 1))));
   EXPECT_FALSE(Membership::from_entry(entry_of(Term(1), Index(1), "junk", EntryKind::membership)));
 }
 
 // Damage -------------------------------------------------------------------------------------
 
 LoneMachine damaged_follower() {
-  LoneOptions options;
-  options.hard_state = {Term(1), ReplicaId(), true};
-  options.log = {1};
-  return LoneMachine(options);
+  return LoneMachine({.hard_state = {Term(1), ReplicaId(), true}, .log = {1}});
+}
+
+Append healing_append(uint64_t incarnation) {
+  Append append = append_of(1, 1, {2});
+  append.heal_index = Index(2);
+  append.heal_incarnation = incarnation;
+  return append;
 }
 
 TEST(RaftDamage, ADamagedReplicaNeitherVotesNorStands) {
   LoneMachine machine = damaged_follower();
   EXPECT_FALSE(machine->may_vote());
-  VoteRequest request;
-  request.last_index = Index(9);
-  request.last_term = Term(9);
-  machine.hear(2, 9, request);
+  machine.hear(2, 9, vote_request(9, 9));
   machine.sync();
   EXPECT_FALSE(machine.sent<VoteReply>()[0].second.granted);
   machine.tick();
@@ -405,15 +363,8 @@ TEST(RaftDamage, ItIsWholeOnceItsDurableLogCoversTheHealIndex) {
   LoneMachine machine = damaged_follower();
   machine.hear(2, 2, Heartbeat{Index(), 1});
   machine.sync();
-  ASSERT_EQ(machine.sent<HeartbeatReply>().size(), 1U);
-  EXPECT_TRUE(machine.sent<HeartbeatReply>()[0].second.damaged);
-  Append append;
-  append.previous_index = Index(1);
-  append.previous_term = Term(1);
-  append.heal_index = Index(2);
-  append.heal_incarnation = machine->incarnation();
-  append.entries.push_back(entry_of(Term(2), Index(2)).bytes);
-  machine.hear(2, 2, append);
+  EXPECT_TRUE(machine.only<HeartbeatReply>().damaged);
+  machine.hear(2, 2, healing_append(machine->incarnation()));
   EXPECT_TRUE(machine->hard_state().damaged) << "not durable yet";
   machine.sync();
   EXPECT_FALSE(machine->hard_state().damaged);
@@ -425,13 +376,7 @@ TEST(RaftDamage, ItIsWholeOnceItsDurableLogCoversTheHealIndex) {
 // The damage may be newer than the one the leader heard of.
 TEST(RaftDamage, AHealIndexOfAnotherIncarnationDoesNotCount) {
   LoneMachine machine = damaged_follower();
-  Append append;
-  append.previous_index = Index(1);
-  append.previous_term = Term(1);
-  append.heal_index = Index(2);
-  append.heal_incarnation = machine->incarnation() + 1;
-  append.entries.push_back(entry_of(Term(2), Index(2)).bytes);
-  machine.hear(2, 2, append);
+  machine.hear(2, 2, healing_append(machine->incarnation() + 1));
   machine.sync();
   EXPECT_TRUE(machine->hard_state().damaged);
 }
@@ -441,14 +386,12 @@ TEST(RaftDamage, TheLeaderProposesAnEntryAfterHearingOfIt) {
   machine.hear(3, 1, HeartbeatReply{0, true, 5});
   EXPECT_EQ(machine->last_index(), Index(2));
   EXPECT_EQ(machine->entry_at(Index(2))->kind, EntryKind::stamp);
-  bool told = false;
-  for (const auto& [node, append] : machine.sent<Append>()) {
-    if (node != 3) continue;
-    told = true;
+  const auto told = machine.sent_to<Append>(3);
+  EXPECT_FALSE(told.empty());
+  for (const Append& append : told) {
     EXPECT_EQ(append.heal_index, Index(2));
     EXPECT_EQ(append.heal_incarnation, 5U);
   }
-  EXPECT_TRUE(told);
 }
 
 TEST(RaftDamage, WhatADamagedReplicaHadIsNotTakenForGranted) {
@@ -456,12 +399,8 @@ TEST(RaftDamage, WhatADamagedReplicaHadIsNotTakenForGranted) {
   machine.propose();
   commit_all(machine);
   EXPECT_EQ(machine->progress().at(NodeId(3)).match, Index(2));
-  AppendReply reply;
-  reply.rejected = Index(2);
-  reply.hint_index = Index(1);
-  reply.hint_term = Term(1);
+  AppendReply reply = rejection(2, 1, 1, 5);
   reply.damaged = true;
-  reply.incarnation = 5;
   machine.hear(3, 1, reply);
   EXPECT_LE(machine->progress().at(NodeId(3)).match, Index(1));
   ASSERT_FALSE(machine.sent<Append>().empty());
@@ -480,17 +419,13 @@ TEST(RaftDurability, ALeaderWhoseOwnWriteHangsStepsDown) {
     machine.accept(3, 2);
   }
   EXPECT_EQ(machine->role(), Role::follower);
-  bool reason = false;
-  for (const Note& note : machine.out.notes)
-    reason = reason || note.text.find("not durable") != std::string::npos;
-  EXPECT_TRUE(reason);
+  EXPECT_TRUE(std::ranges::any_of(
+      machine.out.notes, [](const Note& note) { return note.text.contains("not durable"); }));
 }
 
 TEST(RaftDurability, OneTurnIsOneWrite) {
   LoneMachine machine;
-  Append append;
-  append.entries.push_back(entry_of(Term(1), Index(1)).bytes);
-  machine.hear(2, 1, append);
+  machine.hear(2, 1, append_of(0, 0, {1}));
   ASSERT_EQ(machine.out.writes.size(), 1U);
   EXPECT_TRUE(machine.out.writes[0].hard_state.has_value());
   EXPECT_EQ(machine.out.writes[0].entries.size(), 1U);
@@ -502,9 +437,7 @@ TEST(RaftFollower, RefusesEntriesOfANewerVersionAndSaysSo) {
   LoneMachine machine;
   Entry newer = entry_of(Term(1), Index(1));
   newer.feature_level = feature_level_known + 1;
-  Append append;
-  append.entries = {make_entry(newer, "x").bytes};
-  machine.hear(2, 1, append);
+  machine.hear(2, 1, first_append(make_entry(newer, "x")));
   EXPECT_EQ(machine->last_index(), Index(0));
   ASSERT_FALSE(machine.out.notes.empty());
   EXPECT_EQ(machine.out.notes.back().text,
@@ -528,12 +461,9 @@ TEST(RaftValue, ACopyGoesOnAlike) {
 
 TEST(RaftValue, EveryMessageHasAWireForm) {
   Message message{lone_group, NodeId(2), replica_of(2), NodeId(1), replica_of(1), Term(5), {}};
-  Append append;
-  append.commit = Index(4);
-  append.entries = {entry_of(Term(1), Index(1)).bytes, entry_of(Term(1), Index(2)).bytes};
   const Body bodies[] = {VoteRequest{},
                          VoteReply{true, true},
-                         append,
+                         append_of(0, 0, {1, 1}, 4),
                          AppendReply{},
                          Heartbeat{Index(3), 2},
                          HeartbeatReply{2, true, 9},

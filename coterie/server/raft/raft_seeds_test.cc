@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "coterie/base/coverage_mark.h"
@@ -32,16 +33,12 @@ TEST(RaftSeeds, KeepEveryPromiseAndRecover) {
   uint64_t committed = 0;
   for (uint64_t seed = first; seed < first + count; ++seed) {
     running_seed = static_cast<std::sig_atomic_t>(seed);
-    ChaosOptions options;
-    options.seed = seed;
-    const Result<ChaosReport> report = run_chaos(options);
+    const Result<ChaosReport> report = run_chaos({.seed = seed});
     ASSERT_TRUE(report.has_value()) << "seed " << seed << ": " << report.error().message;
     events += report->events;
     committed += report->committed;
   }
-  std::printf("%llu seeds, %llu events, %llu entries committed\n",
-              static_cast<unsigned long long>(count), static_cast<unsigned long long>(events),
-              static_cast<unsigned long long>(committed));
+  fmt::print("{} seeds, {} events, {} entries committed\n", count, events, committed);
   EXPECT_GT(committed, count * 10) << "the seeds do nothing";
   uint64_t member_changes = 0;
   for (uint64_t seed = first; seed < first + count / 3; ++seed) {
@@ -62,10 +59,8 @@ TEST(RaftSeeds, KeepEveryPromiseAndRecover) {
 
 TEST(RaftSeeds, MeanTheSameRunAgain) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
-    ChaosOptions options;
-    options.seed = seed;
-    const Result<ChaosReport> once = run_chaos(options);
-    const Result<ChaosReport> again = run_chaos(options);
+    const Result<ChaosReport> once = run_chaos({.seed = seed});
+    const Result<ChaosReport> again = run_chaos({.seed = seed});
     ASSERT_TRUE(once && again);
     EXPECT_EQ(once->digest, again->digest) << "seed " << seed;
   }

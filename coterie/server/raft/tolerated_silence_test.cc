@@ -19,9 +19,7 @@ class ToleratedSilence : public testing::Test {
     return (machine_.time - began).ms();
   }
   bool grants_pre_vote() {
-    VoteRequest asked;
-    asked.pre_vote = true;
-    machine_.hear(3, 2, asked);
+    machine_.hear(3, 2, vote_request(0, 0, true));
     return machine_.sent<VoteReply>().at(0).second.granted;
   }
 
