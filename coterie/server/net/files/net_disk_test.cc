@@ -40,6 +40,14 @@ class NetDiskTest : public testing::Test {
     order_.clear();
   }
   static std::vector<Payload> parts(std::string_view bytes) { return {Payload::copy_of(bytes)}; }
+  // Afterwards the helper does the work.
+  void write_slowly(int ms, const std::string& name) {
+    create("f");
+    calls_.sync_takes_ms = ms;
+    disk().write("f", 0, parts("a"), Sync::yes, done(name));
+    EXPECT_TRUE(until(name + " "));
+  }
+
   std::string log() { return text_of_file(scratch_.path("log-1")); }
 
   ScratchDir scratch_;
@@ -61,10 +69,7 @@ TEST_F(NetDiskTest, AFastDiskIsSyncedInTheLoopAndCompletesInTheNextTurn) {
 }
 
 TEST_F(NetDiskTest, AfterASlowSyncTheHelperTakesOverUntilItIsFastAgain) {
-  create("f");
-  calls_.sync_takes_ms = 20;
-  disk().write("f", 0, parts("a"), Sync::yes, done("slow"));
-  EXPECT_TRUE(until("slow "));
+  write_slowly(20, "slow");
   EXPECT_EQ(calls_.syncing_threads().back(), std::this_thread::get_id());
   EXPECT_TRUE(world_->disk_slow());
   EXPECT_NE(log().find("slow disk: writing 1 bytes to f"), std::string::npos) << log();
@@ -133,10 +138,7 @@ TEST_F(NetDiskTest, VerySlowSyncsTakeOneThreadForEachFileAndOnlyWhileTheyLast) {
 }
 
 TEST_F(NetDiskTest, WhatWaitsForTheHelperIsSyncedTogether) {
-  create("f");
-  calls_.sync_takes_ms = 20;
-  disk().write("f", 0, parts("a"), Sync::yes, done("1"));
-  EXPECT_TRUE(until("1 "));
+  write_slowly(20, "1");
   const auto before = calls_.syncing_threads().size();
   for (int i = 2; i <= 9; ++i)
     disk().write("f", static_cast<uint64_t>(i), parts("x"), Sync::yes, done(std::to_string(i)));
@@ -173,10 +175,7 @@ TEST_F(NetDiskTest, ASyncDoesNotOvertakeTheWriteOfTheSameTurn) {
 }
 
 TEST_F(NetDiskTest, SyncedWritesGoBetweenTheSlicesOfLongWork) {
-  create("f");
-  calls_.sync_takes_ms = 20;
-  disk().write("f", 0, parts("a"), Sync::yes, done("slow"));
-  EXPECT_TRUE(until("slow "));
+  write_slowly(20, "slow");
   calls_.write_out_gate.close();
   disk().create("segment", 4u << 20, done("create"));
   world_->turn(milliseconds(0));
@@ -189,10 +188,7 @@ TEST_F(NetDiskTest, SyncedWritesGoBetweenTheSlicesOfLongWork) {
 }
 
 TEST_F(NetDiskTest, SteadyWritesToASlowDiskLeaveTimeForOtherWork) {
-  create("f");
-  calls_.sync_takes_ms = 30;
-  disk().write("f", 0, parts("a"), Sync::yes, done("slow"));
-  ASSERT_TRUE(until("slow "));
+  write_slowly(30, "slow");
   const auto write = [&] {
     disk().write("f", 0, parts("a"), Sync::yes, [](const Result<void>&) {});
   };

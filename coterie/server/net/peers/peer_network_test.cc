@@ -24,6 +24,14 @@ struct Node {
   std::unique_ptr<NetWorld> world;
 
   uint16_t port() { return world->peer_port(); }
+  bool reaches(uint64_t id) { return world->network().connected(NodeId(id)); }
+  void dial(uint64_t id, Node& peer) { world->set_peer_address(NodeId(id), loopback(peer.port())); }
+  Instant now() const { return world->now().monotonic; }
+  // These run only this node.
+  void until(const std::function<bool()>& condition) { run_until({world.get()}, condition); }
+  void run_for(Duration time) {
+    until([this, end = now() + time] { return now() > end; });
+  }
   void send(uint64_t to, std::string_view text) {
     process.in_turn = [this, to, bytes = std::string(text)] {
       world->network().send(NodeId(to), {Payload::copy_of(bytes)});
@@ -44,7 +52,7 @@ class PeerNetworkTest : public testing::Test {
     return text_of_file(scratch_.path("log-" + std::to_string(node)));
   }
   bool log_says(NetWorld& world, uint64_t node, const std::string& text) {
-    return run_until({&world}, [&] { return log(node).find(text) != std::string::npos; });
+    return run_until({&world}, [&] { return log(node).contains(text); });
   }
   static std::string preamble(uint64_t from, uint64_t to, uint16_t version = peer_protocol_version,
                               uint64_t process = 0) {
@@ -67,15 +75,13 @@ class PeerNetworkTest : public testing::Test {
 TEST_F(PeerNetworkTest, TwoNodesFindEachOtherAndTalk) {
   Node one(options(1));
   Node two(options(2));
-  one.world->set_peer_address(NodeId(2), loopback(two.port()));
-  two.world->set_peer_address(NodeId(1), loopback(one.port()));
-  run_until({one.world.get(), two.world.get()}, [&] {
-    return one.world->network().connected(NodeId(2)) && two.world->network().connected(NodeId(1));
-  });
+  one.dial(2, two);
+  two.dial(1, one);
+  run_until({one.world.get(), two.world.get()}, [&] { return one.reaches(2) && two.reaches(1); });
   one.send(2, "hello");
   run_until({one.world.get(), two.world.get()}, [&] { return !two.process.frames.empty(); });
   EXPECT_EQ(two.process.frames.front(), (std::pair{NodeId(1), std::string("hello")}));
-  EXPECT_FALSE(one.world->network().connected(NodeId(1))) << "a node never dials itself";
+  EXPECT_FALSE(one.reaches(1)) << "a node never dials itself";
 }
 
 TEST_F(PeerNetworkTest, ALinkNeedsOneKeyInCommonOnceTheSecretIsDemanded) {
@@ -84,22 +90,19 @@ TEST_F(PeerNetworkTest, ALinkNeedsOneKeyInCommonOnceTheSecretIsDemanded) {
   first.secret = std::make_shared<PeerSecret>(PeerSecret{{new_key}, false, {}});
   second.secret = std::make_shared<PeerSecret>(PeerSecret{{old_key}, false, {}});
   Node one(first), two(second);
-  one.world->set_peer_address(NodeId(2), loopback(two.port()));
-  two.world->set_peer_address(NodeId(1), loopback(one.port()));
+  one.dial(2, two);
+  two.dial(1, one);
   const auto until = [&](const std::function<bool()>& condition) {
     run_until({one.world.get(), two.world.get()}, condition);
   };
-  const auto links = [&] {
-    return (one.world->network().connected(NodeId(2)) ? 1 : 0) +
-           (two.world->network().connected(NodeId(1)) ? 1 : 0);
-  };
+  const auto links = [&] { return (one.reaches(2) ? 1 : 0) + (two.reaches(1) ? 1 : 0); };
   until([&] { return links() == 2; });
   EXPECT_EQ(first.secret->proofs.at(NodeId(2)), PeerSecret::Proof::none);
 
   first.secret->is_demanded = true;
-  until([&] { return log(2).find("this node lacks the cluster's password") != std::string::npos; });
-  until([&] { return log(1).find("it lacks the cluster's password") != std::string::npos; });
-  EXPECT_FALSE(one.world->network().connected(NodeId(2)));
+  until([&] { return log(2).contains("this node lacks the cluster's password"); });
+  until([&] { return log(1).contains("it lacks the cluster's password"); });
+  EXPECT_FALSE(one.reaches(2));
   EXPECT_TRUE(first.secret->proofs.empty());
 
   first.secret->keys.push_back(old_key);
@@ -129,8 +132,7 @@ TEST_F(PeerNetworkTest, NamesAreResolved) {
   NetOptions by_name = options(1);
   by_name.nodes[NodeId(2)] = "localhost:" + std::to_string(two.port());
   Node one(by_name);
-  run_until({one.world.get(), two.world.get()},
-            [&] { return one.world->network().connected(NodeId(2)); });
+  run_until({one.world.get(), two.world.get()}, [&] { return one.reaches(2); });
 }
 
 TEST_F(PeerNetworkTest, ANameThatCannotBeResolvedIsTriedAgainAndLoggedOnce) {
@@ -140,16 +142,14 @@ TEST_F(PeerNetworkTest, ANameThatCannotBeResolvedIsTriedAgainAndLoggedOnce) {
   log_says(*one.world, 1,
            "cannot reach node 2 at no-such-host.invalid:7579: cannot resolve its name");
   Node two(options(2));
-  one.world->set_peer_address(NodeId(2), loopback(two.port()));
-  run_until({one.world.get(), two.world.get()},
-            [&] { return one.world->network().connected(NodeId(2)); });
+  one.dial(2, two);
+  run_until({one.world.get(), two.world.get()}, [&] { return one.reaches(2); });
 }
 
 TEST_F(PeerNetworkTest, TheSameComplaintIsLoggedOnce) {
   Node one(options(1));
   log_says(*one.world, 1, "cannot reach node 3");
-  const Instant later = one.world->now().monotonic + milliseconds(300);  // several attempts
-  run_until({one.world.get()}, [&] { return one.world->now().monotonic > later; });
+  one.run_for(milliseconds(300));  // several attempts
   const std::string text = log(1);
   const size_t first = text.find("cannot reach node 2");
   ASSERT_NE(first, std::string::npos);
@@ -163,21 +163,18 @@ TEST_F(PeerNetworkTest, AfterARestartBothDirectionsComeBack) {
   again.listen = loopback(two->port());
   again.nodes[NodeId(1)] = loopback(one.port());
   one.world->set_peer_address(NodeId(2), again.listen);
-  two->world->set_peer_address(NodeId(1), loopback(one.port()));
-  const auto both = [&] {
-    return one.world->network().connected(NodeId(2)) && two->world->network().connected(NodeId(1));
-  };
+  two->dial(1, one);
+  const auto both = [&] { return one.reaches(2) && two->reaches(1); };
   run_until({one.world.get(), two->world.get()}, both);
   two.reset();
-  run_until({one.world.get()}, [&] {
+  one.until([&] {
     return one.process.count(NodeId(2), LinkChange::outgoing_down) == 1 &&
            one.process.count(NodeId(2), LinkChange::incoming_down) == 1;
   });
-  EXPECT_FALSE(one.world->network().connected(NodeId(2)));
+  EXPECT_FALSE(one.reaches(2));
   two = std::make_unique<Node>(again);
   run_until({one.world.get(), two->world.get()}, both);
-  run_until({one.world.get()},
-            [&] { return one.process.count(NodeId(2), LinkChange::outgoing_up) == 2; });
+  one.until([&] { return one.process.count(NodeId(2), LinkChange::outgoing_up) == 2; });
 }
 
 TEST_F(PeerNetworkTest, APeerThatCallsIsCalledBackAtOnce) {
@@ -185,14 +182,12 @@ TEST_F(PeerNetworkTest, APeerThatCallsIsCalledBackAtOnce) {
   patient.peers.backoff_least = patient.peers.backoff_most = seconds(60);
   Node one(patient);
   log_says(*one.world, 1, "cannot reach node 2");
-  const Instant later = one.world->now().monotonic + milliseconds(30);
-  run_until({one.world.get()}, [&] { return one.world->now().monotonic > later; });
+  one.run_for(milliseconds(30));
   NetOptions calling = options(2);
   calling.nodes[NodeId(1)] = loopback(one.port());
   Node two(calling);
-  one.world->set_peer_address(NodeId(2), loopback(two.port()));
-  run_until({one.world.get(), two.world.get()},
-            [&] { return one.world->network().connected(NodeId(2)); });
+  one.dial(2, two);
+  run_until({one.world.get(), two.world.get()}, [&] { return one.reaches(2); });
 }
 
 TEST_F(PeerNetworkTest, StrangersAreRefusedAndToldWhy) {
@@ -201,7 +196,7 @@ TEST_F(PeerNetworkTest, StrangersAreRefusedAndToldWhy) {
                            const std::string& logged) {
     PlainSocket stranger(one.port());
     stranger.send(said);
-    run_until({one.world.get()}, [&] { return stranger.ended(); });
+    one.until([&] { return stranger.ended(); });
     EXPECT_EQ(stranger.received().size(), answer_bytes);
     EXPECT_EQ(answer_code_of(stranger.received()), answer_code);
     EXPECT_THAT(log(1), HasSubstr(logged));
@@ -217,7 +212,7 @@ TEST_F(PeerNetworkTest, StrangersAreRefusedAndToldWhy) {
 
   PlainSocket browser(one.port());
   browser.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  run_until({one.world.get()}, [&] { return browser.ended(); });
+  one.until([&] { return browser.ended(); });
   EXPECT_EQ(browser.received(), "");
   EXPECT_THAT(log(1), HasSubstr("not a Coterie node"));
   EXPECT_TRUE(one.process.links.empty() && one.process.frames.empty());
@@ -229,15 +224,13 @@ TEST_F(PeerNetworkTest, WhoIsRefusedSaysWhyAndKeepsTrying) {
   mistaken.nodes[NodeId(2)] = loopback(three.port());
   Node one(mistaken);
   run_until({one.world.get(), three.world.get()}, [&] {
-    return log(1).find("refused by node 3: another node answers at that address") !=
-           std::string::npos;
+    return log(1).contains("refused by node 3: another node answers at that address");
   });
-  EXPECT_FALSE(one.world->network().connected(NodeId(2)));
+  EXPECT_FALSE(one.reaches(2));
   EXPECT_EQ(one.process.count(NodeId(2), LinkChange::outgoing_up), 0);
   Node two(options(2));
-  one.world->set_peer_address(NodeId(2), loopback(two.port()));
-  run_until({one.world.get(), two.world.get(), three.world.get()},
-            [&] { return one.world->network().connected(NodeId(2)); });
+  one.dial(2, two);
+  run_until({one.world.get(), two.world.get(), three.world.get()}, [&] { return one.reaches(2); });
 }
 
 TEST_F(PeerNetworkTest, APeerMayArriveInPieces) {
@@ -246,12 +239,8 @@ TEST_F(PeerNetworkTest, APeerMayArriveInPieces) {
   const std::string bytes =
       preamble(2, 1) + frame("first") + frame(std::string(300'000, 'x')) + frame("last");
   size_t sent = 0;
-  run_until({one.world.get()}, [&] {
-    if (sent < 60) {
-      sent += peer.send(bytes.substr(sent, 1));
-    } else {
-      sent += peer.send(std::string_view(bytes).substr(sent));
-    }
+  one.until([&] {
+    sent += peer.send(std::string_view(bytes).substr(sent, sent < 60 ? 1 : bytes.size()));
     return one.process.frames.size() == 3;
   });
   EXPECT_EQ(answer_code_of(peer.received()), AnswerCode::welcome);
@@ -268,31 +257,29 @@ TEST_F(PeerNetworkTest, ADamagedFrameEndsTheConnection) {
     std::string bad = frame("damaged");
     bad[too_long ? 3 : 9] = '\x7f';
     peer.send(preamble(2, 1) + frame("good") + bad + frame("behind"));
-    run_until({one.world.get()}, [&] { return peer.ended(); });
+    one.until([&] { return peer.ended(); });
   }
   ASSERT_EQ(one.process.frames.size(), 2u) << "nothing behind the damage";
   EXPECT_THAT(log(1), HasSubstr("frame fails its CRC"));
   EXPECT_THAT(log(1), HasSubstr("frame larger than the limit"));
-  run_until({one.world.get()},
-            [&] { return one.process.count(NodeId(2), LinkChange::incoming_down) == 2; });
+  one.until([&] { return one.process.count(NodeId(2), LinkChange::incoming_down) == 2; });
 }
 
 TEST_F(PeerNetworkTest, ANewerConnectionOfAPeerReplacesTheOlder) {
   Node one(options(1));
   PlainSocket older(one.port());
   older.send(preamble(2, 1) + frame("old"));
-  run_until({one.world.get()}, [&] { return one.process.frames.size() == 1; });
+  one.until([&] { return one.process.frames.size() == 1; });
   PlainSocket newer(one.port());
   newer.send(preamble(2, 1) + frame("new"));
-  run_until({one.world.get()}, [&] { return one.process.frames.size() == 2 && older.ended(); });
+  one.until([&] { return one.process.frames.size() == 2 && older.ended(); });
   older.send(frame("ghost"));
   newer.send(frame("newest"));
-  run_until({one.world.get()}, [&] { return one.process.frames.size() == 3; });
+  one.until([&] { return one.process.frames.size() == 3; });
   EXPECT_EQ(one.process.frames.back().second, "newest");
   EXPECT_EQ(one.process.count(NodeId(2), LinkChange::incoming_down), 1) << "the older one";
   newer.close();
-  run_until({one.world.get()},
-            [&] { return one.process.count(NodeId(2), LinkChange::incoming_down) == 2; });
+  one.until([&] { return one.process.count(NodeId(2), LinkChange::incoming_down) == 2; });
 }
 
 TEST_F(PeerNetworkTest, OfTwoProcessesWithOneIdTheLivingOneStays) {
@@ -302,14 +289,14 @@ TEST_F(PeerNetworkTest, OfTwoProcessesWithOneIdTheLivingOneStays) {
   const auto connect = [&](uint64_t process, std::string_view text) {
     auto peer = std::make_unique<PlainSocket>(one.port());
     peer->send(preamble(2, 1, peer_protocol_version, process) + frame(text));
-    run_until({one.world.get()}, [&] { return peer->received().size() == answer_bytes; });
+    one.until([&] { return peer->received().size() == answer_bytes; });
     return peer;
   };
   const auto older = connect(7, "old");
   EXPECT_EQ(answer_code_of(older->received()), AnswerCode::welcome);
   const auto stranger = connect(8, "new");
   EXPECT_EQ(answer_code_of(stranger->received()), AnswerCode::taken);
-  run_until({one.world.get()}, [&] { return stranger->ended(); });
+  one.until([&] { return stranger->ended(); });
   EXPECT_FALSE(older->ended());
   EXPECT_THAT(log(1), HasSubstr("it says it is node 2, as does 127.0.0.1:"));
 
@@ -317,17 +304,16 @@ TEST_F(PeerNetworkTest, OfTwoProcessesWithOneIdTheLivingOneStays) {
   const auto again = connect(7, "again");
   EXPECT_EQ(answer_code_of(again->received()), AnswerCode::welcome);
   // Everything received counts; and a link that was silent for long enough is given up.
-  const Instant silent_since = one.world->now().monotonic + milliseconds(400);
-  run_until({one.world.get()}, [&] {
+  const Instant silent_since = one.now() + milliseconds(400);
+  one.until([&] {
     again->send(frame("alive"));
-    return one.world->now().monotonic > silent_since;
+    return one.now() > silent_since;
   });
   EXPECT_EQ(answer_code_of(connect(8, "new")->received()), AnswerCode::taken);
-  const Instant later = one.world->now().monotonic + milliseconds(320);
-  run_until({one.world.get()}, [&] { return one.world->now().monotonic > later; });
+  one.run_for(milliseconds(320));
   const auto heir = connect(8, "heir");
   EXPECT_EQ(answer_code_of(heir->received()), AnswerCode::welcome);
-  run_until({one.world.get()}, [&] { return one.process.frames.back().second == "heir"; });
+  one.until([&] { return one.process.frames.back().second == "heir"; });
   EXPECT_TRUE(again->ended());
 }
 
@@ -346,12 +332,10 @@ class TakenIdTest : public PeerNetworkTest {
     return result;
   }
   void connect_first() {
-    first_.world->set_peer_address(NodeId(1), loopback(one_.port()));
-    first_.world->set_peer_address(NodeId(3), loopback(three_.port()));
-    run_until({one_.world.get(), three_.world.get(), first_.world.get()}, [&] {
-      return first_.world->network().connected(NodeId(1)) &&
-             first_.world->network().connected(NodeId(3));
-    });
+    first_.dial(1, one_);
+    first_.dial(3, three_);
+    run_until({one_.world.get(), three_.world.get(), first_.world.get()},
+              [&] { return first_.reaches(1) && first_.reaches(3); });
   }
 
   NetOptions judging(uint64_t self) {
@@ -369,7 +353,7 @@ TEST_F(TakenIdTest, TheNewcomerEndsAndSaysWhatToDo) {
   connect_first();
   Node second(second_two());
   uint64_t turns = 0;
-  const Instant start = second.world->now().monotonic;
+  const Instant start = second.now();
   run_until({one_.world.get(), three_.world.get(), first_.world.get(), second.world.get()}, [&] {
     first_.send(turns++ % 2 == 0 ? 1 : 3, "alive");
     return second.world->ended().has_value();
@@ -379,7 +363,7 @@ TEST_F(TakenIdTest, TheNewcomerEndsAndSaysWhatToDo) {
   EXPECT_EQ(second.world->ended()->reason,
             "node 2 is taken: 2 of its 2 peers are connected to another process with this id. Stop "
             "that one first, or give this one its own --node");
-  EXPECT_GE(second.world->now().monotonic - start, milliseconds(400)) << "not at the first answer";
+  EXPECT_GE(second.now() - start, milliseconds(400)) << "not at the first answer";
   EXPECT_TRUE(second.process.links.empty());
   EXPECT_EQ(first_.process.count(NodeId(1), LinkChange::outgoing_down), 0);
   EXPECT_EQ(one_.process.count(NodeId(2), LinkChange::incoming_down), 0);
@@ -392,26 +376,22 @@ TEST_F(TakenIdTest, WhoComesBackOutlastsItsOldConnections) {
   NetOptions again = second_two();
   again.peers.taken_patience = seconds(5);
   Node second(again);
-  run_until({one_.world.get(), three_.world.get(), second.world.get()}, [&] {
-    return second.world->network().connected(NodeId(1)) &&
-           second.world->network().connected(NodeId(3));
-  });
+  run_until({one_.world.get(), three_.world.get(), second.world.get()},
+            [&] { return second.reaches(1) && second.reaches(3); });
   EXPECT_THAT(text_of_file(again.log.file), HasSubstr("another process that says it is this node"));
   EXPECT_FALSE(second.world->ended());
 }
 
 TEST_F(TakenIdTest, WhomOnePeerWelcomesStays) {
   NetOptions wanted = second_two();
-  first_.world->set_peer_address(NodeId(1), loopback(one_.port()));
-  run_until({one_.world.get(), first_.world.get()},
-            [&] { return first_.world->network().connected(NodeId(1)); });
+  first_.dial(1, one_);
+  run_until({one_.world.get(), first_.world.get()}, [&] { return first_.reaches(1); });
   Node second(wanted);
-  run_until({three_.world.get(), second.world.get()},
-            [&] { return second.world->network().connected(NodeId(3)); });
-  const Instant later = second.world->now().monotonic + milliseconds(600);
+  run_until({three_.world.get(), second.world.get()}, [&] { return second.reaches(3); });
+  const Instant later = second.now() + milliseconds(600);
   run_until({one_.world.get(), three_.world.get(), first_.world.get(), second.world.get()}, [&] {
     first_.send(1, "alive");
-    return second.world->now().monotonic > later;
+    return second.now() > later;
   });
   EXPECT_THAT(text_of_file(wanted.log.file), HasSubstr("refused by node 1"));
   EXPECT_FALSE(second.world->ended());
@@ -425,16 +405,15 @@ TEST_F(PeerNetworkTest, TheNamelessAreFewAndNotForLong) {
   std::vector<std::unique_ptr<PlainSocket>> silent;
   for (int i = 0; i < 3; ++i) silent.push_back(std::make_unique<PlainSocket>(one.port()));
   PlainSocket fourth(one.port());
-  run_until({one.world.get()}, [&] { return fourth.ended(); });
+  one.until([&] { return fourth.ended(); });
   for (const auto& socket : silent) EXPECT_FALSE(socket->ended());
-  run_until({one.world.get()}, [&] {
-    return std::all_of(silent.begin(), silent.end(),
-                       [](const auto& socket) { return socket->ended(); });
+  one.until([&] {
+    return std::ranges::all_of(silent, [](const auto& socket) { return socket->ended(); });
   });
   EXPECT_THAT(log(1), HasSubstr("it did not say who it is"));
   PlainSocket peer(one.port());
   peer.send(preamble(2, 1) + frame("x"));
-  run_until({one.world.get()}, [&] { return one.process.frames.size() == 1; });
+  one.until([&] { return one.process.frames.size() == 1; });
 }
 
 TEST_F(PeerNetworkTest, AFullQueueBreaksTheLinkAndItComesBack) {
@@ -443,10 +422,9 @@ TEST_F(PeerNetworkTest, AFullQueueBreaksTheLinkAndItComesBack) {
   small.nodes[NodeId(2)] = loopback(two.port());
   small.peers.queue_bytes_max = 1u << 20;
   Node one(small);
-  run_until({one.world.get(), two.world.get()},
-            [&] { return one.world->network().connected(NodeId(2)); });
+  run_until({one.world.get(), two.world.get()}, [&] { return one.reaches(2); });
   const std::string large(400'000, 'x');
-  run_until({one.world.get()}, [&] {
+  one.until([&] {
     EXPECT_LE(one.world->network().queued_bytes(NodeId(2)), small.peers.queue_bytes_max);
     one.send(2, large);
     return one.process.count(NodeId(2), LinkChange::outgoing_down) == 1;
@@ -454,8 +432,7 @@ TEST_F(PeerNetworkTest, AFullQueueBreaksTheLinkAndItComesBack) {
   EXPECT_THAT(log(1), HasSubstr("lost the connection to node 2"));
   EXPECT_THAT(log(1), HasSubstr("bytes wait for it"));
   EXPECT_EQ(one.world->network().queued_bytes(NodeId(2)), 0u);
-  run_until({one.world.get(), two.world.get()},
-            [&] { return one.world->network().connected(NodeId(2)); });
+  run_until({one.world.get(), two.world.get()}, [&] { return one.reaches(2); });
   one.send(2, "after");
   run_until({one.world.get(), two.world.get()}, [&] {
     return !two.process.frames.empty() && two.process.frames.back().second == "after";
@@ -478,7 +455,7 @@ TEST_F(PeerNetworkTest, AListeningSocketAloneIsNoPeer) {
   Node one(impatient);
   log_says(*one.world, 1,
            "cannot reach node 2 at " + impatient.nodes[NodeId(2)] + ": it does not answer");
-  EXPECT_FALSE(one.world->network().connected(NodeId(2)));
+  EXPECT_FALSE(one.reaches(2));
   EXPECT_EQ(one.process.count(NodeId(2), LinkChange::outgoing_up), 0);
   ::close(listener);
 }
@@ -490,14 +467,14 @@ TEST_F(PeerNetworkTest, ALinkThatBreaksAtOnceIsNotDialledInARush) {
   Node two(options(2));
   slow.nodes[NodeId(2)] = loopback(two.port());
   Node one(slow);
-  const Instant start = one.world->now().monotonic;
+  const Instant start = one.now();
   for (int round = 1; round <= 4; ++round) {
     run_until({one.world.get(), two.world.get()},
               [&] { return one.process.count(NodeId(2), LinkChange::outgoing_up) == round; });
     one.world->break_link(NodeId(2));
   }
   // Three waits of at least 10, 20 and 40 ms.
-  EXPECT_GE(one.world->now().monotonic, start + milliseconds(70));
+  EXPECT_GE(one.now(), start + milliseconds(70));
 }
 
 }  // namespace
