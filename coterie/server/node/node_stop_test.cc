@@ -83,11 +83,9 @@ class StopAtRandom {
     const uint64_t other = 1 + id % 3;
     switch (random_.below(5)) {
       case 0:  // its disk is replaced
-        cluster_.simulation.wipe(NodeId(id));
-        return cluster_.simulation.start(NodeId(id));
+        return cluster_.restart_empty(id);
       case 1:  // it comes back after an unclean stop
-        cluster_.simulation.crash(NodeId(id));
-        return cluster_.simulation.start(NodeId(id));
+        return cluster_.restart(id);
       case 2:  // and is so far behind that it needs a snapshot
         cluster_.simulation.crash(NodeId(id));
         write(other, 12);

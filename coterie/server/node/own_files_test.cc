@@ -72,6 +72,11 @@ class CheckedCluster : public NodeCluster {
     ASSERT_GT(hits, 0);
   }
   SaveStatus status() { return replica(1)->save_status(); }
+  bool restarts() {
+    restart(1);
+    return becomes_whole();
+  }
+
   void expect_start_with_all_keys() {
     restart(1);
     ASSERT_NE(replica(1), nullptr);
@@ -107,6 +112,14 @@ void with_cold_values(NodeOptions& options) {
   options.replica.tiering = {
       .on = true, .cache_bytes = 0, .file_bytes = 32u << 10, .first_scrub = seconds(1'000)};
 }
+
+// The only copy of the value of the key "7" is damaged.
+struct LosingCluster : CheckedCluster {
+  LosingCluster() : CheckedCluster(1, with_cold_values) {
+    make_files();
+    damage(".values", "<7>");
+  }
+};
 
 // Each of these would cost a start its data.
 void for_each_damage(Duration scrub_pause, const std::function<void(CheckedCluster&)>& then) {
@@ -243,9 +256,7 @@ TEST(Scrubbing, PowerCutsDuringChecksAndRepairsLoseNothing) {
 }
 
 TEST(LostValues, TheirKeysAreNamedAndNoScriptMeetsThem) {
-  CheckedCluster cluster(1, with_cold_values);
-  cluster.make_files();
-  cluster.damage(".values", "<7>");
+  LosingCluster cluster;
   EXPECT_THAT(
       cluster.ask(1,
                   [](Node& node) { return node.read_backup(1, {BackupRequest::Kind::snapshot}); }),
@@ -260,9 +271,7 @@ TEST(LostValues, TheirKeysAreNamedAndNoScriptMeetsThem) {
 
 TEST(LostValues, OnlyTheScriptsThatMeetThemAreStoppedAlsoAtReplay) {
   for (const bool is_whole_again : {false, true}) {
-    CheckedCluster cluster(1, with_cold_values);
-    cluster.make_files();
-    cluster.damage(".values", "<7>");
+    LosingCluster cluster;
     const auto append = [&](std::string_view key) {
       const char* script = "redis.call('incr', 'runs') return redis.pcall('append', ARGV[1], 'x')";
       return cluster.ask(1, {"eval", script, "0", key});
@@ -273,8 +282,7 @@ TEST(LostValues, OnlyTheScriptsThatMeetThemAreStoppedAlsoAtReplay) {
     EXPECT_EQ(cluster.ask(1, {"eval", "redis.call('rename', 7, 'moved') return 1", "0"}), ":1\r\n");
     EXPECT_THAT(append("moved"), HasSubstr("damaged"));
     if (is_whole_again) cluster.damage(".values", "=7>");  // the same bit
-    cluster.restart(1);
-    ASSERT_TRUE(cluster.becomes_whole());
+    ASSERT_TRUE(cluster.restarts());
     EXPECT_EQ(cluster.ask(1, {"get", "runs"}), "$1\r\n1\r\n");
     EXPECT_THAT(cluster.read(1, {"get", "moved"}), HasSubstr(is_whole_again ? "<7>" : "damaged"));
     EXPECT_THAT(append("moved"), HasSubstr(is_whole_again ? ":504" : "damaged"));
@@ -283,9 +291,7 @@ TEST(LostValues, OnlyTheScriptsThatMeetThemAreStoppedAlsoAtReplay) {
 
 TEST(LostValues, AScriptMayBeTheFirstToMeetOne) {
   for (const bool writes : {true, false}) {
-    CheckedCluster cluster(1, with_cold_values);
-    cluster.make_files();
-    cluster.damage(".values", "<7>");
+    LosingCluster cluster;
     const std::string loaded =
         cluster.ask({"script", "load", "return #redis.call('get', ARGV[1])"});
     ASSERT_THAT(loaded, ::testing::StartsWith("$40"));
@@ -311,8 +317,7 @@ TEST(LostValues, AnyWriteMayBeTheFirstToMeetOne) {
     cluster.make_files();
     cluster.damage(".values", "<7>");
     ASSERT_THAT(cluster.ask(words), HasSubstr("damaged"));
-    cluster.restart(1);
-    ASSERT_TRUE(cluster.becomes_whole());
+    ASSERT_TRUE(cluster.restarts());
     EXPECT_EQ(cluster.ask(1, {"append", "8", "x"}), ":504\r\n");
     EXPECT_EQ(cluster.ask(1, {"del", "7", "sorted"}), ":1\r\n");
   }
@@ -343,8 +348,7 @@ TEST(LostValues, AnIndexWaitsForTheirDeletionAndHoldsNothingUp) {
     cluster.simulation.run_for(seconds(1));
     ASSERT_TRUE(cluster.set(1, "other", "1"));
     EXPECT_FALSE(is_built());
-    cluster.restart(1);
-    ASSERT_TRUE(cluster.becomes_whole());
+    ASSERT_TRUE(cluster.restarts());
   }
   EXPECT_EQ(cluster.ask(1, {"del", "1"}), ":1\r\n");
   ASSERT_TRUE(cluster.run_until(is_built));
@@ -368,8 +372,7 @@ TEST(LostValues, AHashWhoseFieldExpiresHoldsNothingUp) {
     const state::Keyspace& keys = cluster.replica(1)->state().data().keyspace;
     EXPECT_FALSE(keys.find(0, state::KeyPlace("2"), 0)->has_field_deadlines());
     EXPECT_THAT(cluster.read(1, {"hget", "1", "body"}), HasSubstr("damaged"));
-    cluster.restart(1);
-    ASSERT_TRUE(cluster.becomes_whole());
+    ASSERT_TRUE(cluster.restarts());
   }
   EXPECT_EQ(cluster.ask(1, {"expire", "1", "1000"}), ":1\r\n");
   EXPECT_EQ(cluster.ask(1, {"del", "1"}), ":1\r\n");
@@ -425,8 +428,7 @@ TEST(LostValues, AReplayInDoubtNeedsAFlag) {
   cluster.restart(1);
   ASSERT_TRUE(cluster.run_until([&] { return cluster.whole() && cluster.status().made > 0; }));
   cluster.options.replica.tiering.accepts_loss = false;
-  cluster.restart(1);
-  ASSERT_TRUE(cluster.becomes_whole());
+  ASSERT_TRUE(cluster.restarts());
   EXPECT_THAT(cluster.read(1, {"get", "first"}), HasSubstr("damaged"));
   EXPECT_THAT(cluster.read(1, {"get", "second"}), HasSubstr("<8>"));
 }
@@ -446,9 +448,7 @@ TEST(LostValues, ABlockThatOnlyExpiryOrAnIndexReadsHoldsNothingUp) {
 }
 
 TEST(LostValues, AReadThatIsBrokenOffLetsGoOfWhatItHeld) {
-  CheckedCluster cluster(1, with_cold_values);
-  cluster.make_files();
-  cluster.damage(".values", "<7>");
+  LosingCluster cluster;
   const state::State& state = cluster.replica(1)->state();
   const auto& whole = state.data().keyspace.find(0, state::KeyPlace("8"), 0)->value.stored();
   const uint32_t before = whole.references;

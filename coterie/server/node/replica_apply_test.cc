@@ -13,16 +13,10 @@ namespace coterie::node::testing {
 namespace {
 
 Entry leaders_stamp(uint64_t index) {
-  PayloadBuilder body;
-  reserve_entry_header(body);
-  return seal_entry({.group = ReplicaOptions().raft.group,
-                     .kind = EntryKind::stamp,
-                     .feature_level = 1,
-                     .term = Term(1),
-                     .index = Index(index),
-                     .stamp_ms = 77,
-                     .bytes = {}},
-                    body);
+  Entry header = stamp_entry(index, 1, 77);
+  header.group = ReplicaOptions().raft.group;
+  header.feature_level = 1;
+  return make_entry(header, "");
 }
 
 class OneReplica : public LoneReplicaTest {
@@ -68,9 +62,7 @@ TEST_F(OneReplica, EntriesThatWaitToBeAppliedAreDroppedForASnapshot) {
   state::State ahead;
   state::ApplyEffects effects;
   ahead.apply(leaders_stamp(snapshot_index), effects);
-  std::string body;
-  state::SnapshotSource source(ahead);
-  while (const auto piece = source.next(4'096)) body += piece->view();
+  const std::string body = bytes_of(ahead);
   receive(1, raft::SnapshotChunk{{Index(snapshot_index), Term(1), bootstrap.membership, 77},
                                  0,
                                  body.size(),

@@ -7,6 +7,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/features.h"
+#include "coterie/server/host/testing/lone_replica_test_util.h"
 #include "coterie/server/host/testing/node_cluster.h"
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/tools/sim/run_length_codec.h"
@@ -117,10 +118,8 @@ TEST_F(CompressingCluster, TheLeaderSeesProgressWithinAChunk) {
   cluster.simulation.start(NodeId(3));
   std::set<uint64_t> reported;
   cluster.simulation.on_frame([&](NodeId, const std::vector<Payload>& parts) {
-    const auto frame = decode_frame(parts.front());
-    const auto* message = frame ? std::get_if<raft::Message>(&*frame) : nullptr;
-    const auto* reply = message ? std::get_if<raft::SnapshotReply>(&message->body) : nullptr;
-    if (reply != nullptr && reply->next_offset_bytes > 0) reported.insert(reply->next_offset_bytes);
+    const auto reply = snapshot_reply_in(parts.front());
+    if (reply && reply->next_offset_bytes > 0) reported.insert(reply->next_offset_bytes);
   });
   EXPECT_TRUE(cluster.becomes_whole());
   cluster.simulation.on_frame({});

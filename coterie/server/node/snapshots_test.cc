@@ -11,6 +11,7 @@
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/state/snapshot/snapshot.h"
+#include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -84,38 +85,24 @@ state::State state_at(uint64_t index, uint64_t term, int64_t stamp_ms) {
   return state;
 }
 
-Entry command_entry(uint64_t index, uint64_t term, SessionId session, uint16_t number,
-                    std::span<const std::string_view> args) {
-  PayloadBuilder command;
-  const size_t size_bytes = state::encode_command(command, number, 0, args);
-  PayloadBuilder body;
-  state::encode_section_header(body, {session, session ? 1u : 0u, 0, 1}, size_bytes);
-  body.append(command.view());
-  Entry header;
+Entry command_entry(uint64_t index, uint64_t term, SessionId session,
+                    const std::vector<std::string>& words) {
+  Entry header = stamp_entry(index, term);
   header.kind = EntryKind::commands;
-  header.term = Term(term);
-  header.index = Index(index);
-  return make_entry(header, body.view());
+  return make_entry(header,
+                    state::block_of({session, session ? 1u : 0u, 0}, {state::encoded(words)}));
 }
 
 state::State state_with_value(uint64_t index, uint64_t term, size_t value_bytes) {
-  const std::vector<std::string_view> opening{"1", "00000000000000000000000000000001", "7"};
-  const std::string value(value_bytes, 'v');
-  const std::vector<std::string_view> setting{"key", value};
   state::State state;
   state::ApplyEffects effects;
-  state.apply(command_entry(index - 1, term, SessionId(0), state::number::open_session, opening),
+  state.apply(command_entry(index - 1, term, SessionId(0),
+                            {"#1", "1", "00000000000000000000000000000001", "7"}),
               effects);
-  const uint16_t set = state::find_command("set")->number;
-  state.apply(command_entry(index, term, effects.opened.at(0).session, set, setting), effects);
+  state.apply(command_entry(index, term, effects.opened.at(0).session,
+                            {"set", "key", std::string(value_bytes, 'v')}),
+              effects);
   return state;
-}
-
-std::string bytes_of(state::State state) {
-  state::SnapshotSource source(std::move(state));
-  std::string bytes;
-  while (const auto piece = source.next(1000)) bytes += piece->view();
-  return bytes;
 }
 
 TEST(StateTaker, HoldsTheStateThatTheHeaderTellsOf) {
@@ -400,12 +387,8 @@ TEST_F(Alone, ASnapshotIsTakenNoFasterThanTheDiskTakesIt) {
   const auto answered_bytes = [&] {
     uint64_t most = 0;
     for (const Payload& frame : world.sent) {
-      const auto message = decode_frame(frame);
-      const auto* raft_message = std::get_if<raft::Message>(&*message);
-      if (raft_message == nullptr) continue;
-      if (const auto* reply = std::get_if<raft::SnapshotReply>(&raft_message->body)) {
+      if (const auto reply = snapshot_reply_in(frame))
         most = std::max(most, reply->next_offset_bytes);
-      }
     }
     return most;
   };

@@ -90,15 +90,13 @@ TEST_F(WholeNodes, KeepTheOrderOfAConnectionWhileTheClusterIsSharded) {
 TEST_F(WholeNodes, RepeatAReadAtTheNextLeader) {
   shard();
   simulation.pause(NodeId(leader_));
-  const Answer read = send(outsider_, get("key"));
-  EXPECT_EQ(await(read), "$5\r\nvalue\r\n");
+  EXPECT_EQ(ask(outsider_, get("key")), "$5\r\nvalue\r\n");
 }
 
 TEST_F(WholeNodes, DoNotBelieveALeaderThatWasCutOffTogetherWithThem) {
   shard();
   simulation.partition({NodeId(leader_), NodeId(outsider_)});
-  const Answer read = send(outsider_, get("key"));
-  EXPECT_EQ(await(read), "-CLUSTERDOWN not executed: no majority (group 2)\r\n");
+  EXPECT_EQ(ask(outsider_, get("key")), "-CLUSTERDOWN not executed: no majority (group 2)\r\n");
   EXPECT_EQ(ask(leader_, get("key", true)), "$5\r\nvalue\r\n");
 }
 
@@ -194,11 +192,8 @@ TEST_F(WholeNodes, HearOfTheFirstChangeAfterTheyHaveAwaitedReports) {
 
 TEST_F(WholeNodes, UseTheLeasesOfFollowers) {
   shard();
-  for (uint64_t id = 1; id <= nodes; ++id) {
-    node::NodeParameters parameters;
-    parameters.read_leases = node::NodeParameters::ReadLeases::all;
-    node(id).set_parameters(parameters);
-  }
+  for (uint64_t id = 1; id <= nodes; ++id)
+    node(id).set_parameters({.read_leases = node::NodeParameters::ReadLeases::all});
   simulation.run_for(seconds(1));
   for (int i = 0; i < 200; ++i) {
     ASSERT_EQ(ask(follower_, get("key")), "$5\r\nvalue\r\n");

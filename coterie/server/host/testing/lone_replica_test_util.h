@@ -2,14 +2,18 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
 #include "coterie/server/host/testing/still_world.h"
+#include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/snapshots/snapshots.h"
+#include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::node::testing {
 
@@ -20,6 +24,21 @@ inline Entry stamp_entry(uint64_t index, uint64_t term, int64_t stamp_ms = 0) {
   header.index = Index(index);
   header.stamp_ms = stamp_ms;
   return make_entry(header, "");
+}
+
+// The body of its snapshot.
+inline std::string bytes_of(state::State state) {
+  state::SnapshotSource source(std::move(state));
+  std::string bytes;
+  while (const auto piece = source.next(1000)) bytes += piece->view();
+  return bytes;
+}
+
+inline std::optional<raft::SnapshotReply> snapshot_reply_in(const Payload& bytes) {
+  const auto frame = decode_frame(bytes);
+  const auto* message = frame ? std::get_if<raft::Message>(&*frame) : nullptr;
+  const auto* reply = message ? std::get_if<raft::SnapshotReply>(&message->body) : nullptr;
+  return reply != nullptr ? std::optional(*reply) : std::nullopt;
 }
 
 class LoneReplicaTest : public ::testing::Test {

@@ -12,7 +12,7 @@
 namespace coterie::node::testing {
 
 // One node's world in which nothing moves but the disk, when it is told to.
-class StillWorld final : public world::World, public world::Network {
+class StillWorld : public world::World, public world::Network {
  public:
   explicit StillWorld(sim::SimDisk& disk) : disk_(disk) {}
 
@@ -29,11 +29,12 @@ class StillWorld final : public world::World, public world::Network {
     for (const Payload& part : parts) frame.append(part.view());
     sent.push_back(frame.take());
   }
-  bool connected(NodeId) const override { return false; }
+  bool connected(NodeId) const override { return is_connected; }
   uint64_t queued_bytes(NodeId) const override { return 0; }
 
   void pass(Duration time) { now_ = now_ + time; }
 
+  bool is_connected = false;  // to every peer
   std::vector<Payload> sent;
   std::vector<std::string> lines;
   std::optional<std::string> stopped;

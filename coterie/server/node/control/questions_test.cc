@@ -1,8 +1,11 @@
 #include "coterie/server/node/control/questions.h"
 
 #include <cstdlib>
+#include <ranges>
 
 #include <gmock/gmock.h>
+
+#include "coterie/server/host/testing/still_world.h"
 
 namespace coterie::node {
 namespace {
@@ -10,8 +13,10 @@ namespace {
 using ::testing::ElementsAre;
 
 // A node that is asked. It notes the answers that it sends.
-class AskedNode final : public world::World, public world::Network, public ClientSink {
+class AskedNode final : public ClientSink {
  public:
+  AskedNode() { world_.is_connected = true; }
+
   void ask(uint64_t number, int64_t asked_ns = 1) {
     questions_.on_question(NodeId(2), {number, asked_ns, {"client", "unblock", "7"}});
   }
@@ -20,33 +25,23 @@ class AskedNode final : public world::World, public world::Network, public Clien
   bool defers = false;
   std::function<void(Payload)> deferred;
   int executions = 0;
-  std::vector<std::string> frames;
 
   Payload on_question(const std::vector<std::string>& /*words*/) override {
     ++executions;
     if (std::exchange(defers, false)) deferred = questions_.defer_answer();
     return std::exchange(reply, reply_integer(0));
   }
-  void send(NodeId /*to*/, std::vector<Payload> parts) override {
-    frames.emplace_back();
-    for (const Payload& part : parts) frames.back() += part.view();
+  std::vector<std::string> frames() const {
+    return world_.sent | std::views::transform(&Payload::text) | std::ranges::to<std::vector>();
   }
 
   void on_reply(Ticket /*ticket*/, Reply /*reply*/) override {}
   void on_published(const Payload& /*channel*/, const Payload& /*message*/) override {}
-  bool connected(NodeId /*to*/) const override { return true; }
-  uint64_t queued_bytes(NodeId /*to*/) const override { return 0; }
-  Now now() const override { return {}; }
-  uint64_t entropy() override { return 0; }
-  world::Disk& disk() override { std::abort(); }
-  world::Network& network() override { return *this; }
-  void wake_at(Instant /*when*/) override {}
-  void want_turn() override {}
-  void log(world::LogLevel /*level*/, std::string_view /*line*/) override {}
-  void stop(std::string_view /*reason*/) override {}
 
  private:
-  Questions questions_{*this, *this};
+  sim::SimDisk disk_{1};
+  testing::StillWorld world_{disk_};
+  Questions questions_{world_, *this};
 };
 
 auto says(const char* reply) { return ::testing::HasSubstr(reply); }
@@ -57,7 +52,7 @@ TEST(Questions, OneThatArrivesTwiceGetsItsFirstAnswerAgain) {
   node.ask(5);
   node.ask(5, 2);  // from a later process of the peer
   EXPECT_EQ(node.executions, 2);
-  EXPECT_THAT(node.frames, ElementsAre(says(":1\r\n"), says(":1\r\n"), says(":0\r\n")));
+  EXPECT_THAT(node.frames(), ElementsAre(says(":1\r\n"), says(":1\r\n"), says(":0\r\n")));
 }
 
 TEST(Questions, ARepetitionDoesNotOvertakeADeferredAnswer) {
@@ -67,7 +62,7 @@ TEST(Questions, ARepetitionDoesNotOvertakeADeferredAnswer) {
   node.ask(5);
   node.deferred(reply_integer(1));
   EXPECT_EQ(node.executions, 1);
-  EXPECT_THAT(node.frames, ElementsAre(says(":1\r\n")));
+  EXPECT_THAT(node.frames(), ElementsAre(says(":1\r\n")));
 }
 
 TEST(Questions, NeitherLongNorOldAnswersAreKept) {

@@ -1,17 +1,19 @@
 // The frames of one turn, on their way from one PeerPaths to another.
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/testing/still_world.h"
 #include "coterie/server/node/links/peer_paths.h"
 
 namespace coterie::node {
 namespace {
 
 // A world whose frames for the peer come back as the peer's.
-class Bundles : public ::testing::Test, public world::World, public world::Network {
+class Bundles : public ::testing::Test {
  protected:
   static constexpr NodeId other{2};
 
   Bundles() {
+    still.is_connected = true;
     paths.set_owner({[this](NodeId, const Payload& frame) { received.push_back(frame.text()); },
                      {},
                      {},
@@ -24,35 +26,24 @@ class Bundles : public ::testing::Test, public world::World, public world::Netwo
     paths.tend();
     for (const std::string& frame : frames) paths.send(other, {Payload::copy_of(frame)});
     paths.end_turn(true);
-    for (const std::string& frame : sent) paths.on_frame(other, Payload::copy_of(frame));
+    for (const Payload& frame : still.sent) {
+      EXPECT_LE(frame.size(), world::frame_bytes_max);
+      paths.on_frame(other, frame);
+    }
     EXPECT_TRUE(received == frames);
-    return sent.size();
+    return still.sent.size();
   }
-
-  Now now() const override { return {}; }
-  uint64_t entropy() override { return 1; }
-  world::Disk& disk() override { std::abort(); }
-  world::Network& network() override { return *this; }
-  void wake_at(Instant) override {}
-  void want_turn() override {}
-  void log(world::LogLevel, std::string_view) override {}
-  void stop(std::string_view) override {}
-  void send(NodeId, std::vector<Payload> parts) override {
-    std::string& frame = sent.emplace_back();
-    for (const Payload& part : parts) frame += part.view();
-    EXPECT_LE(frame.size(), world::frame_bytes_max);
-  }
-  bool connected(NodeId) const override { return true; }
-  uint64_t queued_bytes(NodeId) const override { return 0; }
 
   bool peer_is_heard = true;
-  std::vector<std::string> sent, received;
-  PeerPaths paths{*this, {NodeId(1), seconds(1)}};
+  std::vector<std::string> received;
+  sim::SimDisk disk{1};
+  testing::StillWorld still{disk};
+  PeerPaths paths{still, {NodeId(1), seconds(1)}};
 };
 
 TEST_F(Bundles, HaveTheDocumentedFormAndNoOther) {
   ASSERT_EQ(turn({"ab", "c"}), 1u);
-  const std::string bundle = sent[0];
+  const std::string bundle = still.sent[0].text();
   EXPECT_EQ(bundle, std::string("\7\2\0\0\0\2\0\0\0\1\0\0\0abc", 16));
   for (size_t size = 0; size < bundle.size(); ++size)
     EXPECT_FALSE(open_bundle(Payload::copy_of(bundle.substr(0, size))));

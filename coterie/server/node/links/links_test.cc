@@ -275,10 +275,7 @@ TEST(SlowVoter, SlowsWritersOnlyFromHalfTheBoundOnAndCanThenStandIn) {
 }
 
 TEST(SpareMembers, WritersWaitForALearnerOnlyIfAVoterIsMissing) {
-  raft::LoneOptions options;
-  options.membership = raft::voters(4);
-  options.membership->members[3].voter = false;
-  raft::LoneMachine leader(options);
+  raft::LoneMachine leader({.membership = raft::with_learner(4, 4)});
   leader.lead();
   for (int i = 0; i < 100; ++i) leader.propose();
   leader.sync();
@@ -294,10 +291,8 @@ TEST(SpareMembers, WritersWaitForALearnerOnlyIfAVoterIsMissing) {
 }
 
 TEST(SpareMembers, AWitnessKeepsNoLogForADeadLearnerWhichMustThenReachIt) {
-  raft::LoneOptions options;
-  options.membership = raft::voters(4);
+  raft::LoneOptions options{.membership = raft::with_learner(4, 4)};
   options.membership->members[2].witness = true;
-  options.membership->members[3].voter = false;
   raft::LoneMachine leader(options);
   leader.lead();
   const auto droppable_after_writes = [&] {
@@ -306,10 +301,7 @@ TEST(SpareMembers, AWitnessKeepsNoLogForADeadLearnerWhichMustThenReachIt) {
     leader.accept(2, leader->last_index().value);
     leader.accept(3, leader->last_index().value);
     leader.tick();
-    for (const auto& [to, heartbeat] : leader.sent<raft::Heartbeat>()) {
-      if (to == 3) return heartbeat.held_with_data;
-    }
-    return Index();
+    return leader.sent_to<raft::Heartbeat>(3).at(0).held_with_data;
   };
   EXPECT_EQ(droppable_after_writes(), Index(11));
   leader.accept(4, 10);

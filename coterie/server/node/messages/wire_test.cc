@@ -1,14 +1,13 @@
 // Messages between nodes are decoded as they were encoded; malformed bytes are refused.
 #include "coterie/server/node/messages/wire.h"
 
-#include <fstream>
-#include <sstream>
-
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
 #include "coterie/base/random.h"
+#include "coterie/base/test_golden.h"
 #include "coterie/base/test_paths.h"
+#include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/world/frame.h"
 
 namespace coterie::node {
@@ -21,14 +20,7 @@ Payload joined(const std::vector<Payload>& parts) {
 }
 
 Entry entry(uint64_t index, std::string_view body) {
-  return make_entry({.group = GroupId(1),
-                     .kind = EntryKind::commands,
-                     .feature_level = 1,
-                     .term = Term(7),
-                     .index = Index(index),
-                     .stamp_ms = 5,
-                     .bytes = {}},
-                    body);
+  return state::entry_of(index, 5, body, EntryKind::commands, 1);
 }
 
 raft::Message append_of(std::vector<Payload> entries) {
@@ -101,10 +93,8 @@ TEST(Wire, TheDocumentedExample) {
   message.body = raft::Heartbeat{Index(5), 3};
   const auto parts = encode_frame(message);
   const Payload frame = joined({world::frame_header(parts), joined(parts)});
-  std::ifstream file(source_path("docs/formats/frame.md"));
-  std::stringstream page;
-  page << file.rdbuf();
-  EXPECT_NE(page.str().find("    " + hex(frame.view()) + "\n"), std::string::npos)
+  EXPECT_NE(file_text(source_path("docs/formats/frame.md")).find("    " + hex(frame.view()) + "\n"),
+            std::string::npos)
       << "docs/formats/frame.md should hold:\n    " << hex(frame.view());
 }
 

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::node {
 namespace {
@@ -15,6 +16,15 @@ void ask(Reads& reads, Ticket ticket, int64_t ms = 0, bool stale = false) {
   reads.submit(ticket, *state::find_command("get"), 0, {&key, 1}, stale, at(ms));
 }
 
+using Tickets = std::vector<Ticket>;
+
+Tickets served(Reads& reads, const state::State& state = state::State()) {
+  reads.serve(state);
+  Tickets tickets;
+  for (const auto& [ticket, reply] : reads.take_answers()) tickets.push_back(ticket);
+  return tickets;
+}
+
 TEST(Reads, OneRoundServesAllOfATurn) {
   Reads reads(seconds(10));
   ask(reads, 1);
@@ -22,12 +32,9 @@ TEST(Reads, OneRoundServesAllOfATurn) {
   const auto round = reads.begin_round(at(0));
   ASSERT_TRUE(round);
   EXPECT_FALSE(reads.begin_round(at(0)));
-  state::State state;
-  reads.serve(state);
-  EXPECT_TRUE(reads.take_answers().empty());
+  EXPECT_EQ(served(reads), Tickets{});
   reads.granted(*round, Index(0), at(1));
-  reads.serve(state);
-  EXPECT_EQ(reads.take_answers().size(), 2u);
+  EXPECT_EQ(served(reads).size(), 2u);
   EXPECT_EQ(reads.pending_bytes(), 0u);
 }
 
@@ -54,21 +61,10 @@ TEST(Reads, ServedOnlyWhenAppliedThatFar) {
   ask(reads, 1);
   const auto round = reads.begin_round(at(0));
   reads.granted(*round, Index(1), at(0));
-  state::State state;
-  reads.serve(state);
-  EXPECT_TRUE(reads.take_answers().empty());
-  state::ApplyEffects effects;
-  state.apply(make_entry({.group = GroupId(1),
-                          .kind = EntryKind::leader_start,
-                          .feature_level = 1,
-                          .term = Term(1),
-                          .index = Index(1),
-                          .stamp_ms = 0,
-                          .bytes = {}},
-                         ""),
-              effects);
-  reads.serve(state);
-  EXPECT_EQ(reads.take_answers().size(), 1u);
+  state::LogDriver log;
+  EXPECT_EQ(served(reads, log.state), Tickets{});
+  log.apply("", EntryKind::leader_start);
+  EXPECT_EQ(served(reads, log.state), Tickets{1});
 }
 
 TEST(Reads, ARefusedRoundIsAskedAgainAfterAWhile) {
@@ -81,12 +77,9 @@ TEST(Reads, ARefusedRoundIsAskedAgainAfterAWhile) {
   ASSERT_TRUE(second);
   EXPECT_GT(*second, *first);
   reads.granted(*first, Index(0), at(21));  // too late for that one
-  state::State state;
-  reads.serve(state);
-  EXPECT_TRUE(reads.take_answers().empty());
+  EXPECT_EQ(served(reads), Tickets{});
   reads.granted(*second, Index(0), at(22));
-  reads.serve(state);
-  EXPECT_EQ(reads.take_answers().size(), 1u);
+  EXPECT_EQ(served(reads).size(), 1u);
 }
 
 TEST(Reads, CommandsOfALevelThatIsAboutToBeginWaitForIt) {
@@ -116,13 +109,6 @@ TEST(Reads, ARoundWithoutAnAnswerIsAskedAgain) {
   EXPECT_TRUE(reads.begin_round(at(500)));
 }
 
-std::vector<Ticket> served(Reads& reads) {
-  reads.serve(state::State());
-  std::vector<Ticket> tickets;
-  for (const auto& [ticket, reply] : reads.take_answers()) tickets.push_back(ticket);
-  return tickets;
-}
-
 TEST(Reads, NoneOvertakesAnEarlierOne) {
   for (const std::string_view fate : {"lost", "refused", "asked again", "granted higher"}) {
     Reads reads(seconds(10));
@@ -135,7 +121,7 @@ TEST(Reads, NoneOvertakesAnEarlierOne) {
     if (fate == "refused" || fate == "asked again") reads.refused(first, at(0));
     if (fate == "asked again") reads.begin_round(at(20));
     reads.granted(second, Index(0), at(20));
-    EXPECT_EQ(served(reads), (std::vector<Ticket>{1, 2})) << fate;
+    EXPECT_EQ(served(reads), (Tickets{1, 2})) << fate;
     EXPECT_TRUE(reads.cancel(3)) << fate;
     EXPECT_EQ(reads.pending_bytes(), 0u) << fate;
   }
@@ -145,7 +131,7 @@ TEST(Reads, AStaleOneTakesNoEarlierOneAlong) {
   Reads reads(seconds(10));
   ask(reads, 1);
   ask(reads, 2, 0, true);
-  EXPECT_EQ(served(reads), std::vector<Ticket>{2});
+  EXPECT_EQ(served(reads), Tickets{2});
 }
 
 TEST(Reads, TimeRunsOut) {
@@ -163,8 +149,7 @@ TEST(Reads, StaleOnesAskNobody) {
   Reads reads(seconds(1));
   ask(reads, 1, 0, true);
   EXPECT_FALSE(reads.begin_round(at(0)));
-  reads.serve(state::State());
-  EXPECT_EQ(reads.take_answers().size(), 1u);
+  EXPECT_EQ(served(reads).size(), 1u);
 }
 
 TEST(Reads, CancelledOnesAreForgotten) {
@@ -174,10 +159,7 @@ TEST(Reads, CancelledOnesAreForgotten) {
   const auto round = reads.begin_round(at(0));
   reads.cancel(1);
   reads.granted(*round, Index(0), at(0));
-  reads.serve(state::State());
-  const auto answers = reads.take_answers();
-  ASSERT_EQ(answers.size(), 1u);
-  EXPECT_EQ(answers[0].first, 2u);
+  EXPECT_EQ(served(reads), Tickets{2});
 }
 
 TEST(Reads, AProbeTellsWhetherReadsAreServed) {
@@ -189,43 +171,18 @@ TEST(Reads, AProbeTellsWhetherReadsAreServed) {
   EXPECT_EQ(reads.last_granted(), at(7).monotonic);
 }
 
-state::State state_with(std::string_view key, const std::string& value) {
-  const std::string_view opening[] = {"1", "000000000000000000000000000000aa", "1"};
-  const std::string_view args[] = {key, value};
-  state::State state;
-  const auto apply = [&](const state::SectionHeader& header, uint16_t command,
-                         std::span<const std::string_view> words) {
-    PayloadBuilder encoded, body;
-    const size_t size = state::encode_command(encoded, command, 0, words);
-    state::encode_section_header(body, header, size);
-    body.append(encoded.view());
-    const Entry entry = make_entry({.group = GroupId(1),
-                                    .kind = EntryKind::commands,
-                                    .feature_level = 1,
-                                    .term = Term(1),
-                                    .index = state.applied().next(),
-                                    .stamp_ms = 0,
-                                    .bytes = {}},
-                                   body.view());
-    state::ApplyEffects effects;
-    state.apply(entry, effects);
-    return effects;
-  };
-  const auto opened = apply({SessionId(0), 0, 0, 1}, state::number::open_session, opening).opened;
-  apply({opened.at(0).session, 1, 0, 1}, state::find_command("set")->number, args);
-  return state;
-}
-
 // So that a client that reads nothing is closed before all that it has asked for is made.
 TEST(Reads, OnlySoManyBytesOfRepliesAreMadeInATurn) {
-  const state::State state = state_with("x", std::string(9u << 17, 'v'));
+  state::LogDriver log;
+  log.feature_level = 1;
+  log.run(log.open(1), {"set", "x", std::string(9u << 17, 'v')});
   Reads reads(seconds(10));
   for (Ticket ticket = 1; ticket <= 6; ++ticket) ask(reads, ticket, 0, ticket > 4);
   const auto round = reads.begin_round(at(0));
   reads.granted(*round, Index(0), at(0));
   std::vector<Ticket> answered;
   for (int turn = 0; turn < 3; ++turn) {
-    reads.serve(state);
+    reads.serve(log.state);
     EXPECT_EQ(reads.wants_turn(), turn < 2);
     const auto answers = reads.take_answers();
     EXPECT_LE(answers.size(), 2u);
@@ -234,7 +191,7 @@ TEST(Reads, OnlySoManyBytesOfRepliesAreMadeInATurn) {
       EXPECT_TRUE(reads.cancel(4));
     }
   }
-  EXPECT_EQ(answered, (std::vector<Ticket>{1, 2, 3, 5, 6}));
+  EXPECT_EQ(answered, (Tickets{1, 2, 3, 5, 6}));
   EXPECT_EQ(reads.pending_bytes(), 0u);
 }
 
@@ -250,8 +207,7 @@ TEST(Reads, CancelledInAnyOrderAfterRoundsWereAskedAgain) {
   EXPECT_FALSE(reads.cancel(5));
   EXPECT_FALSE(reads.cancel(10));
   reads.granted(*reads.begin_round(at(20)), Index(0), at(20));
-  reads.serve(state::State());
-  EXPECT_EQ(reads.take_answers().size(), 6u);
+  EXPECT_EQ(served(reads).size(), 6u);
 }
 
 TEST(ReplyPace, EntriesWaitForAWhileIfOtherGroupsKeepTheWorkingMemory) {

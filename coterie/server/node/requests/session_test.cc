@@ -8,6 +8,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::node {
 namespace {
@@ -19,12 +20,13 @@ Now at(int64_t ms) { return {Instant{0} + milliseconds(ms), WallTime{1'000 + ms}
 class Bench {
  public:
   explicit Bench(uint64_t window = 4'096, Duration request_timeout = seconds(10)) {
-    options_.request_timeout = request_timeout;
-    options_.node = NodeId(1);
-    options_.replica = ReplicaId{{0, 10}};
-    options_.nonce = 7;
-    options_.window = window;
-    session = std::make_unique<Session>(options_);
+    SessionOptions options;
+    options.request_timeout = request_timeout;
+    options.node = NodeId(1);
+    options.replica = ReplicaId{{0, 10}};
+    options.nonce = 7;
+    options.window = window;
+    session = std::make_unique<Session>(options);
   }
 
   void submit(Ticket ticket, const char* name, std::vector<std::string_view> args, int64_t ms = 0) {
@@ -39,41 +41,46 @@ class Bench {
     return true;
   }
 
-  void append(const Payload& blocks, int64_t ms) {
-    entries.push_back(make_entry({.group = GroupId(1),
-                                  .kind = EntryKind::commands,
-                                  .feature_level = level,
-                                  .term = Term(1),
-                                  .index = Index(entries.size() + 1),
-                                  .stamp_ms = 1'000 + ms,
-                                  .bytes = {}},
-                                 blocks.view()));
+  // The same, and it is applied.
+  bool commit(int64_t ms = 0) {
+    const bool taken = take(ms);
+    apply(ms);
+    return taken;
   }
 
-  // Applies all that is in the log, telling the session, or behind its back as a snapshot does.
-  void apply(int64_t ms = 0, bool tell = true) {
+  void append(const Payload& blocks, int64_t ms) {
+    entries.push_back(
+        state::entry_of(entries.size() + 1, 1'000 + ms, blocks.view(), EntryKind::commands, level));
+  }
+
+  void apply(int64_t ms = 0) {
     while (state.applied().value < entries.size()) {
-      state::ApplyEffects effects;
-      state.apply(entries[state.applied().value], effects);
-      if (!tell) continue;
+      const state::ApplyEffects effects = apply_next();
       for (const auto& reply : effects.replies) session->replied(reply, at(ms));
       for (SessionId closed : effects.closed) session->closed(closed);
       for (const auto& opened : effects.opened) session->opened(opened);
     }
-    if (tell) session->advanced(state, at(ms));
+    session->advanced(state, at(ms));
     collect();
+  }
+
+  // The session sees no entry, but only the state after them all.
+  void install_snapshot(int64_t ms = 0) {
+    while (state.applied().value < entries.size()) apply_next();
+    session->reconcile(state, at(ms));
+    collect();
+  }
+
+  state::ApplyEffects apply_next() {
+    state::ApplyEffects effects;
+    state.apply(entries[state.applied().value], effects);
+    return effects;
   }
 
   // The cluster has not heard of this node for long and closes its session.
   void append_close(SessionId session_id, int64_t ms = 0) {
-    const std::string id = std::to_string(session_id.value);
-    const std::string_view argument = id;
-    PayloadBuilder command, block;
-    const size_t size =
-        state::encode_command(command, state::number::close_session, 0, {&argument, 1});
-    state::encode_section_header(block, {SessionId(0), 0, 0, 1}, size);
-    block.append(command.view());
-    append(block.take(), ms);
+    const std::string close = state::encoded({"#2", std::to_string(session_id.value)});
+    append(Payload::copy_of(state::block_of({}, {close})), ms);
   }
 
   void collect() {
@@ -84,13 +91,11 @@ class Bench {
   }
 
   void open() {
-    take();
-    apply();
+    commit();
     ASSERT_TRUE(session->id());
   }
 
   uint16_t level = 1;  // of the entries
-  SessionOptions options_;
   std::unique_ptr<Session> session;
   std::vector<Entry> entries;
   state::State state;
@@ -101,8 +106,7 @@ TEST(Session, RequestsBeforeItIsOpenAreSentWhenItIs) {
   Bench bench;
   bench.submit(1, "incr", {"n"});
   bench.open();
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   EXPECT_EQ(bench.answers[1], ":1\r\n");
   EXPECT_EQ(bench.session->pending(), 0u);
 }
@@ -114,13 +118,11 @@ TEST(Session, SentAgainIsAppliedOnce) {
   bench.submit(2, "incr", {"n"});
   ASSERT_TRUE(bench.take());
   bench.session->send_again();  // the leader changed: nobody knows whether the section arrived
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   EXPECT_EQ(bench.answers[1], ":1\r\n");
   EXPECT_EQ(bench.answers[2], ":2\r\n");
   bench.submit(3, "incr", {"n"});
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   EXPECT_EQ(bench.answers[3], ":3\r\n");
 }
 
@@ -131,12 +133,10 @@ TEST(Session, ALostBlockLeavesAGapThatIsMended) {
   const Payload lost = bench.session->flush(at(0));
   ASSERT_FALSE(lost.empty());
   bench.submit(2, "incr", {"n"});
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   EXPECT_TRUE(bench.answers.empty());  // a gap is not applied
   bench.session->refused(bench.session->id(), 1, bench.session->pass());
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   EXPECT_EQ(bench.answers[1], ":1\r\n");
   EXPECT_EQ(bench.answers[2], ":2\r\n");
 }
@@ -149,8 +149,7 @@ TEST(Session, WithoutProgressItSendsAgainByItself) {
   bench.session->tick(at(500));
   EXPECT_TRUE(bench.session->flush(at(500)).empty());
   bench.session->tick(at(1'000));
-  ASSERT_TRUE(bench.take(1'000));
-  bench.apply(1'000);
+  ASSERT_TRUE(bench.commit(1'000));
   EXPECT_EQ(bench.answers[1], ":1\r\n");
 }
 
@@ -160,14 +159,11 @@ TEST(Session, RepliesComeFromASnapshotThatSkippedTheEntries) {
   bench.submit(1, "incr", {"n"});
   bench.submit(2, "blpop", {"q", "0"});
   ASSERT_TRUE(bench.take());
-  bench.apply(0, false);
-  bench.session->reconcile(bench.state, at(0));
-  bench.collect();
+  bench.install_snapshot();
   EXPECT_EQ(bench.answers[1], ":1\r\n");
   EXPECT_FALSE(bench.answers.contains(2));  // it waits in the state
   bench.submit(3, "rpush", {"q", "a"});
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   EXPECT_EQ(bench.answers[2], "*2\r\n$1\r\nq\r\n$1\r\na\r\n");
   EXPECT_EQ(bench.answers[3], ":1\r\n");
 }
@@ -176,22 +172,18 @@ TEST(Session, AWaitersReplySurvivesLaterAcknowledgementsAndASnapshot) {
   Bench bench;
   bench.open();
   bench.submit(1, "blpop", {"q", "0"});
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   // Many later requests are answered and acknowledged while it waits.
   for (Ticket ticket = 2; ticket < 50; ++ticket) {
     bench.submit(ticket, "incr", {"n"});
-    ASSERT_TRUE(bench.take());
-    bench.apply();
+    ASSERT_TRUE(bench.commit());
   }
   EXPECT_EQ(bench.session->pending(), 0u);
   bench.submit(50, "rpush", {"q", "late"});
   ASSERT_TRUE(bench.take());
   bench.submit(51, "incr", {"n"});
   ASSERT_TRUE(bench.take());
-  bench.apply(0, false);
-  bench.session->reconcile(bench.state, at(0));
-  bench.collect();
+  bench.install_snapshot();
   EXPECT_EQ(bench.answers[1], "*2\r\n$1\r\nq\r\n$4\r\nlate\r\n");
   EXPECT_EQ(bench.answers[51], ":49\r\n");
 }
@@ -200,15 +192,12 @@ TEST(Session, ACancelledWaiterTakesNothing) {
   Bench bench;
   bench.open();
   bench.submit(1, "blpop", {"q", "0"});
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   bench.session->cancel(1, at(0));
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   bench.submit(2, "rpush", {"q", "a"});
   bench.submit(3, "llen", {"q"});
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   EXPECT_FALSE(bench.answers.contains(1));
   EXPECT_EQ(bench.answers[3], ":1\r\n");
 }
@@ -226,8 +215,7 @@ TEST(Session, TimeOutsSayWhetherItWasSent) {
   // The first one is still sent until its outcome is known; the second is dropped.
   ASSERT_TRUE(bench.take(10'000));
   bench.submit(3, "incr", {"n"}, 10'000);
-  ASSERT_TRUE(bench.take(10'000));
-  bench.apply(10'000);
+  ASSERT_TRUE(bench.commit(10'000));
   EXPECT_EQ(bench.answers[3], ":2\r\n");
 }
 
@@ -267,18 +255,15 @@ TEST(Session, ClosedByTheLogItGoesOnInANewOneExactlyOnce) {
   bench.open();
   const SessionId first = bench.session->id();
   bench.submit(1, "blpop", {"q", "0"});
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   bench.submit(2, "incr", {"n"});
   ASSERT_FALSE(bench.session->flush(at(0)).empty());  // lost with the leader
   bench.append_close(first);
   bench.apply();
   EXPECT_TRUE(bench.answers[1].starts_with("-UNBLOCKED"));
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   EXPECT_NE(bench.session->id(), first);
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   EXPECT_EQ(bench.answers[2], ":1\r\n");
 }
 
@@ -288,17 +273,13 @@ std::string unblocked_behind_a_snapshot(uint16_t level, bool served) {
   bench.level = level;
   bench.open();
   bench.submit(1, "blpop", {"q", "0"});
-  bench.take();
-  bench.apply();
+  bench.commit();
   if (served) bench.submit(2, "rpush", {"q", "job"});
   EXPECT_TRUE(bench.session->unblock(1, at(0)));
   bench.take();
-  bench.apply(0, false);
-  bench.session->reconcile(bench.state, at(0));
-  bench.collect();
+  bench.install_snapshot();
   bench.session->keep_alive(at(0).monotonic);
-  bench.take();
-  bench.apply();
+  bench.commit();
   EXPECT_FALSE(bench.state.kept_reply(bench.session->id(), 1)) << "it stays though acknowledged";
   return bench.answers[1];
 }
@@ -319,15 +300,12 @@ TEST(Session, FoundClosedInASnapshotItSendsNothingTwice) {
   bench.submit(3, "incr", {"n"});  // beyond the window
   ASSERT_TRUE(bench.take());
   bench.append_close(bench.session->id());
-  bench.apply(0, false);
-  bench.session->reconcile(bench.state, at(0));
-  bench.collect();
+  bench.install_snapshot();
   EXPECT_TRUE(bench.answers[1].starts_with("-UNKNOWN")) << bench.answers[1];
   EXPECT_TRUE(bench.answers[2].starts_with("-UNKNOWN")) << bench.answers[2];
   EXPECT_FALSE(bench.answers.contains(3));
   bench.open();
-  ASSERT_TRUE(bench.take());
-  bench.apply();
+  ASSERT_TRUE(bench.commit());
   EXPECT_EQ(bench.answers[3], ":2\r\n");
   EXPECT_FALSE(bench.take());
 }
@@ -367,17 +345,15 @@ TEST(Session, RandomTroubleChangesNothing) {
         bench.append(delayed[random.below(delayed.size())], ms);
       if (random.chance(0.5)) {
         const bool snapshot = random.chance(0.1) && bench.session->id();
-        bench.apply(ms, !snapshot);
-        if (snapshot) bench.session->reconcile(bench.state, at(ms));
+        snapshot ? bench.install_snapshot(ms) : bench.apply(ms);
       }
       bench.session->tick(at(ms));
       bench.collect();
       ASSERT_LT(step, 5'000) << "seed " << seed;
     }
     const std::string_view key = "n";
-    const std::string total = std::to_string(last);
     EXPECT_EQ(bench.state.read(*state::find_command("get"), 0, {&key, 1}).text(),
-              "$" + std::to_string(total.size()) + "\r\n" + total + "\r\n")
+              state::bulk(std::to_string(last)))
         << "seed " << seed;
     EXPECT_EQ(bench.answers.size(), last) << "seed " << seed;
   }
@@ -405,8 +381,7 @@ TEST(Session, ClosedAtRandomNothingHappensTwice) {
       if (id && step < 200 && random.chance(0.05)) bench.append_close(id, ms);
       if (random.chance(0.4)) {
         const bool snapshot = id && random.chance(0.3);
-        bench.apply(ms, !snapshot);
-        if (snapshot) bench.session->reconcile(bench.state, at(ms));
+        snapshot ? bench.install_snapshot(ms) : bench.apply(ms);
       }
       bench.session->tick(at(ms));
       bench.collect();

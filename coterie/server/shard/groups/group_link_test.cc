@@ -11,8 +11,7 @@ namespace {
 // The group is on the nodes 1 to 3.
 struct LinkedCluster : GroupsCluster {
   explicit LinkedCluster(uint64_t seed = 1) : GroupsCluster(5, seed) {
-    add_group({1, 2, 3});
-    EXPECT_TRUE(settles_on({1, 2, 3}));
+    EXPECT_TRUE(founds({1, 2, 3}));
   }
   // Cuts the way of the replies to node 5, and not that of its requests.
   void deafen_node_5() {
@@ -132,14 +131,10 @@ TEST(GroupLink, WritesDoNotTimeOutWhileTheyAreSlowedForAFollower) {
   cluster.options.replica.catch_up_log_bytes = 128u << 10;
   cluster.options.replica.raft.snapshot_chunk_bytes = 16u << 10;
   cluster.options.replica.request_timeout = seconds(1);
-  for (uint64_t id = 1; id <= 4; ++id) {
-    cluster.simulation.crash(NodeId(id));
-    cluster.simulation.start(NodeId(id));
-  }
+  cluster.restart_all();
   ASSERT_TRUE(
       cluster.run_until([&] { return cluster.at(1)->control->not_ready_reason().empty(); }));
-  cluster.add_group({1, 2, 3});
-  ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
+  ASSERT_TRUE(cluster.founds({1, 2, 3}));
   int sent = 0;
   const auto write_some = [&] {
     std::vector<GroupsCluster::Answer> answers(16);
@@ -171,8 +166,7 @@ TEST(GroupLink, ANodeThatWasCutOffForLongOpensANewSession) {
 
 TEST(GroupLink, ALocalLeaderCostsNoMoreTurnsThanTheControlGroupDoes) {
   GroupsCluster cluster(1);
-  cluster.add_group({1});
-  ASSERT_TRUE(cluster.settles_on({1}));
+  ASSERT_TRUE(cluster.founds({1}));
   ASSERT_EQ(cluster.ask(1, "incr", {"counter"}), ":1\r\n");
   const auto events_for = [&](GroupId group) {
     uint64_t fewest = UINT64_MAX;

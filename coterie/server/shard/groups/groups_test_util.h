@@ -68,10 +68,7 @@ class GroupsNode final : public world::Process, public node::ClientSink {
 };
 
 inline std::vector<NodeId> node_ids(const std::vector<uint64_t>& numbers) {
-  std::vector<NodeId> ids;
-  ids.reserve(numbers.size());
-  for (const uint64_t number : numbers) ids.emplace_back(number);
-  return ids;
+  return {numbers.begin(), numbers.end()};
 }
 
 class GroupsCluster : public NodeCluster {
@@ -149,6 +146,12 @@ class GroupsCluster : public NodeCluster {
       map.groups.push_back(record);
     });
   }
+  // Adds the first group, and waits until it is there.
+  bool founds(const std::vector<uint64_t>& nodes) {
+    add_group(nodes);
+    return settles_on(nodes);
+  }
+
   void move_group(const std::vector<uint64_t>& nodes, uint64_t through) {
     change_map(through, [&](state::ShardMap& map) { map.find(group)->nodes = node_ids(nodes); });
   }

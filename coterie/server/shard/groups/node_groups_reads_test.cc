@@ -9,8 +9,7 @@ TEST(ReadsOfALaggingReplica, AreGivenBackInTime) {
   const NodeId follower(3);
   cluster.options.replica.request_timeout = milliseconds(600);
   cluster.restart(follower.value);
-  cluster.add_group({1, 2, 3});
-  ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
+  ASSERT_TRUE(cluster.founds({1, 2, 3}));
   cluster.give_catalog();
   const DataGroup& replica = *cluster.at(3)->groups.replicas().all().at(cluster.group);
   ASSERT_TRUE(cluster.run_until([&] {

@@ -15,8 +15,7 @@ void restart(GroupsCluster& cluster, uint64_t id) {
 
 TEST(Replicas, AGroupIsFoundedAndItsFirstNodeLeads) {
   GroupsCluster cluster(4);
-  cluster.add_group({4, 2, 3});
-  ASSERT_TRUE(cluster.settles_on({4, 2, 3}));
+  ASSERT_TRUE(cluster.founds({4, 2, 3}));
   EXPECT_EQ(cluster.at(1)->groups.map()->find(GroupsCluster::group)->identity,
             cluster.at(2)->groups.find(GroupsCluster::group)->cluster());
   EXPECT_EQ(cluster.files_of_groups(1), 0);
@@ -37,8 +36,7 @@ TEST(Replicas, AGroupKeepsItsFeatureLevelUntilAllNodesOfTheClusterAreUpgraded) {
     cluster.restart(id);
     cluster.simulation.run_for(seconds(5));
   };
-  cluster.add_group({1, 2, 3});
-  ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
+  ASSERT_TRUE(cluster.founds({1, 2, 3}));
   for (const uint64_t id : {1, 2, 3}) upgrade(id);
   cluster.add_group({1, 2, 3});
   ASSERT_TRUE(cluster.settles_on({1, 2, 3}, second));
@@ -53,8 +51,7 @@ TEST(Replicas, AGroupKeepsItsFeatureLevelUntilAllNodesOfTheClusterAreUpgraded) {
 
 TEST(Replicas, AGroupReachesTheLevelOfTheClusterWhileOneOfItsMembersIsDown) {
   GroupsCluster cluster(4, 1, first_level_of(Feature::baseline));
-  cluster.add_group({1, 2, 3});
-  ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
+  ASSERT_TRUE(cluster.founds({1, 2, 3}));
   cluster.options.replica.feature_level = feature_level_known;
   // Node 3 stays a member of the data group, which has last heard of its old level.
   cluster.simulation.crash(NodeId(3));
@@ -72,8 +69,7 @@ TEST(Replicas, AGroupReachesTheLevelOfTheClusterWhileOneOfItsMembersIsDown) {
 
 TEST(Replicas, RemovalsOfNodesLeaveEachGroupAMajority) {
   GroupsCluster cluster(5);
-  cluster.add_group({3, 4, 5});
-  ASSERT_TRUE(cluster.settles_on({3, 4, 5}));
+  ASSERT_TRUE(cluster.founds({3, 4, 5}));
   ASSERT_EQ(cluster.ask(1, "incr", {"counter"}), ":1\r\n");
   // As asked by a node that takes them for down, and so does not have their replicas moved.
   for (const uint64_t id : {5, 4}) {
@@ -107,8 +103,7 @@ TEST(Replicas, AllMoveAwayUnderWritesAndComeBack) {
 TEST(Replicas, ASuccessorThatNeedsTheVoteOfABusyLeaderGetsIt) {
   for (const std::vector<uint64_t>& nodes : {std::vector<uint64_t>{1, 2}, {1, 2, 3}}) {
     GroupsCluster cluster(3);
-    cluster.add_group(nodes);
-    ASSERT_TRUE(cluster.settles_on(nodes));
+    ASSERT_TRUE(cluster.founds(nodes));
     cluster.simulation.crash(NodeId(3));
     cluster.simulation.run_for(seconds(2));
     cluster.change_map(1, [](state::ShardMap& map) {
@@ -133,8 +128,7 @@ class LimitedCopy : public ::testing::Test {
     cluster_.options.replica.catch_up_log_bytes = 4 * log_bytes;
     for (uint64_t id = 1; id <= 4; ++id) restart(cluster_, id);
     cluster_.simulation.run_for(seconds(2));
-    cluster_.add_group({1, 2, 3});
-    ASSERT_TRUE(cluster_.settles_on({1, 2, 3}));
+    ASSERT_TRUE(cluster_.founds({1, 2, 3}));
     write_all_keys();
     began_ = cluster_.simulation.now();
     cluster_.change_map(1, [](state::ShardMap& map) {
@@ -210,8 +204,7 @@ TEST(Replicas, FoundingMovingAndDeletingSurviveCrashesAtAnyStage) {
 TEST(Replicas, ANewOneWaitsForRoomOnAFullDisk) {
   for (const uint64_t room_kib : {0, 4, 12, 40}) {
     GroupsCluster cluster(4);
-    cluster.add_group({1, 2, 3});
-    ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
+    ASSERT_TRUE(cluster.founds({1, 2, 3}));
     sim::SimDisk& disk = cluster.simulation.disk(NodeId(4));
     disk.set_capacity(disk.used_bytes() + (room_kib << 10));
     cluster.move_group({4, 2, 3}, 2);
@@ -254,8 +247,7 @@ TEST(Replicas, OneThatWasRemovedWhileItWasAwayFindsThatOutFromStrangers) {
 
 TEST(Replicas, NoneIsGivenUpWhileItsSuccessorIsDown) {
   GroupsCluster cluster(5);
-  cluster.add_group({1, 2, 3});
-  ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
+  ASSERT_TRUE(cluster.founds({1, 2, 3}));
   cluster.simulation.crash(NodeId(4));
   cluster.move_group({1, 2, 4}, 1);
   cluster.simulation.run_for(seconds(4));
@@ -274,8 +266,7 @@ TEST(Replicas, TheyNoteTheCommandThatTheyApplyForTheCrashRecord) {
     if (entry.bytes.view().find("counter") != std::string::npos) command = applying.command;
   };
   cluster.restart(1);
-  cluster.add_group({1});
-  ASSERT_TRUE(cluster.settles_on({1}));
+  ASSERT_TRUE(cluster.founds({1}));
   ASSERT_EQ(cluster.ask(1, "incr", {"counter"}), ":1\r\n");
   EXPECT_EQ(command, state::find_command("incr")->number);
 }
@@ -320,8 +311,7 @@ TEST(Replicas, TheyServeAfterARestartAlthoughTheControlGroupHasNoMajority) {
 
 TEST(Replicas, AGroupThatHasLeftTheMapIsDeletedAndItsKeysHaveMoved) {
   GroupsCluster cluster(3);
-  cluster.add_group({1, 2, 3});
-  ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
+  ASSERT_TRUE(cluster.founds({1, 2, 3}));
   cluster.simulation.run_for(seconds(1));
   cluster.simulation.crash(NodeId(3));
   cluster.change_map(1, [](state::ShardMap& map) { map.groups.pop_back(); });
@@ -337,8 +327,7 @@ TEST(Replicas, AGroupThatHasLeftTheMapIsDeletedAndItsKeysHaveMoved) {
 
 TEST(Replicas, ADrainedNodeGivesUpItsLeadershipsUntilTheDrainIsUndone) {
   GroupsCluster cluster(3);
-  cluster.add_group({1, 2, 3});
-  ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
+  ASSERT_TRUE(cluster.founds({1, 2, 3}));
   const auto& change = *state::command_by_number(state::change_drains_number);
   const std::string identity = cluster.at(1)->control->cluster().text();
   cluster.await(cluster.send(2, state::control_group, change, {"drain", identity, "1", "10"}));

@@ -63,8 +63,7 @@ class ShardedChanges : public ::testing::Test {
     Words replies;
     for (const Words& words :
          {Words{"del", "{b}x"}, {"del", "{b}x", "d"}, {"renamenx", "d", "{b}x"}, {"exists", "d"}}) {
-      const std::string reply =
-          cluster_.await(cluster_.submit_encoded(encoded_transaction({words}, {guard})));
+      const std::string reply = cluster_.exec({words}, {guard});
       replies.push_back(reply.substr(0, 2));
     }
     return replies;
@@ -174,8 +173,7 @@ TEST_F(ShardedChanges, AFullOutboxOvertakesTheReaders) {
 }
 
 TEST_F(ShardedChanges, AllOutboxesOfANodeShareTheWorkingMemory) {
-  for (uint64_t group = 1; group <= 5; ++group)
-    cluster_.log(GroupId(group)).apply(state::block_of({}, {state::encoded({"#12", "16000000"})}));
+  for (uint64_t group = 1; group <= 5; ++group) cluster_.set_ceiling(GroupId(group), 16'000'000);
   cluster_.pass(seconds(1));
   const std::string quiet = ask({"feed", "create", "quiet", "prefix", "{b}rare"}).text;
   for (const char* name : {"g", "h"}) ask({"feed", "create", name, "prefix", ""});

@@ -39,13 +39,8 @@ class LongScripts : public ::testing::Test {
   void step_until_tried(uint64_t steps) {
     while (counters().tried_steps < steps) ASSERT_TRUE(cluster_.step());
   }
-  // Each entry has a later time than the one before.
   std::string run_while_time_passes(const Command& words) {
-    const node::Ticket ticket = cluster_.submit(words, 1, 2);
-    while (cluster_.step()) {
-      for (uint64_t group = 1; group <= 5; ++group) ++cluster_.log(GroupId(group)).now_ms;
-    }
-    return cluster_.await(ticket);
+    return cluster_.await_while_time_passes(cluster_.submit(words, 1, 2));
   }
   void TearDown() override {
     cluster_.expect_clean();
@@ -178,9 +173,8 @@ TEST_F(LongScripts, KeepALateKeyWhenTheyAreUndone) {
   const Command undone = script(
       "for i = 1, 100 do redis.call('incr', 'k' .. i) end "
       "redis.call('set', 'c', 'new') while true do end");
-  const node::Ticket ticket = cluster_.submit_encoded(
-      encoded_transaction({{"dbsize"}, undone, script("return redis.call('get', 'c')")}));
-  EXPECT_THAT(cluster_.await(ticket), ::testing::EndsWith(state::bulk("old")));
+  EXPECT_THAT(cluster_.exec({{"dbsize"}, undone, script("return redis.call('get', 'c')")}),
+              ::testing::EndsWith(state::bulk("old")));
 }
 
 TEST_F(LongScripts, OutlastTheRequestTimeoutButNotTwoMinutes) {
@@ -266,8 +260,7 @@ TEST_F(LargeValues, AreCombinedAsFarAsTheResultFitsIntoAnEntry) {
 
 TEST_F(LargeValues, AreFetchedOnlyAsFarAsMemoryAllows) {
   for (const char* key : {"a", "b"}) cluster_.run({"setrange", key, "40000000", "x"});
-  cluster_.log(state::control_group)
-      .apply(state::block_of({}, {state::encoded({"#12", "200000000"})}));
+  cluster_.set_ceiling(state::control_group, 200'000'000);
   EXPECT_THAT(run({"bitop", "or", "c", "a", "b"}), ::testing::HasSubstr("32 MiB would be fetched"));
   EXPECT_EQ(run({"exists", "c"}), ":0\r\n");
 }

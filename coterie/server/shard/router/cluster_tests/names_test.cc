@@ -17,9 +17,6 @@ class NamesInGroups : public ::testing::Test {
   static Words seal(const std::string& number) {
     return {"once", "me", number, "fcall", "coterie_no_such_function", "0"};
   }
-  std::string exec(const std::vector<Words>& commands) {
-    return cluster.await(cluster.submit_encoded(encoded_transaction(commands)));
-  }
 
   MemoryCluster cluster{1, 2};
 };
@@ -33,8 +30,9 @@ TEST_F(NamesInGroups, TakeOneEntryWithoutTheControlGroup) {
   EXPECT_EQ(cluster.run({"once", "me", "1", "incr", "{a}"}), ":2\r\n");
   EXPECT_EQ(cluster.run({"once", "me", "2", "fence", "{a}r", "5", "eval", script, "1", "{a}"}),
             ":3\r\n");
-  EXPECT_EQ(exec({{"once", "me", "3", "eval", script, "1", "{a}"}, {"publish", "{b}", "m"}}),
-            "*2\r\n:4\r\n:0\r\n");
+  EXPECT_EQ(
+      cluster.exec({{"once", "me", "3", "eval", script, "1", "{a}"}, {"publish", "{b}", "m"}}),
+      "*2\r\n:4\r\n:0\r\n");
   EXPECT_EQ(cluster.run({"spublish", "{b}", "m"}), ":0\r\n");
   EXPECT_EQ(cluster.entries() - before, 5u);
   EXPECT_EQ(cluster.run({"eval", script, "2", "{a}", "{b}"}), ":5\r\n");
@@ -46,14 +44,14 @@ TEST_F(NamesInGroups, TakeOneEntryWithoutTheControlGroup) {
 TEST_F(NamesInGroups, AllIsUndoneWhenAScriptLeavesItsGroup) {
   for (int i = 0; i < 2; ++i)
     EXPECT_EQ(cluster.run({"once", "me", "1", "eval", reaches_out, "1", "{a}", "{b}"}), ":1\r\n");
-  EXPECT_EQ(exec({{"once", "me", "2", "incr", "{a}"},
-                  {"publish", "news", "m"},
-                  {"fence", "{a}r", "1", "incr", "{a}"},
-                  {"fence", "{a}r", "2", "eval", reaches_out, "1", "{a}", "{b}"}}),
+  EXPECT_EQ(cluster.exec({{"once", "me", "2", "incr", "{a}"},
+                          {"publish", "news", "m"},
+                          {"fence", "{a}r", "1", "incr", "{a}"},
+                          {"fence", "{a}r", "2", "eval", reaches_out, "1", "{a}", "{b}"}}),
             "*4\r\n:2\r\n:0\r\n:3\r\n:4\r\n");
-  EXPECT_EQ(exec({{"onerror", "rollback"},
-                  {"incr", "{a}"},
-                  {"eval_ro", "return redis.call('get', '{b}')", "1", "{a}"}}),
+  EXPECT_EQ(cluster.exec({{"onerror", "rollback"},
+                          {"incr", "{a}"},
+                          {"eval_ro", "return redis.call('get', '{b}')", "1", "{a}"}}),
             "*3\r\n+OK\r\n:5\r\n$1\r\n2\r\n");
   EXPECT_EQ(cluster.published.size(), 1u);
   cluster.expect_clean();
@@ -63,7 +61,7 @@ TEST_F(NamesInGroups, ACommandOfATransactionIsKnownWhenItIsRepeatedAlone) {
   const std::vector<Words> commands{{"once", "me", "1", "incr", "{a}"},
                                     {"once", "me", "2", "incr", "{b}"},
                                     {"once", "me", "3", "publish", "{b}", "m"}};
-  for (int i = 0; i < 2; ++i) EXPECT_EQ(exec(commands), "*3\r\n:1\r\n:1\r\n:0\r\n");
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(cluster.exec(commands), "*3\r\n:1\r\n:1\r\n:0\r\n");
   EXPECT_EQ(cluster.run(commands[0]) + cluster.run(commands[1]), ":1\r\n:1\r\n");
   cluster.run(commands[2]);
   EXPECT_EQ(cluster.published.size(), 1u);

@@ -117,13 +117,7 @@ class Comparison {
       cluster_.submit_encoded(encoded_transaction(commands), client, 1 + random_.below(2));
     }
     for (int i = 0; i < 150; ++i) cluster_.step();
-    for (uint64_t group = 1; group <= 5; ++group) {
-      state::State& own = cluster_.log(GroupId(group)).state;
-      Result<state::State> loaded = state::load(state::snapshot_of(own, random_), random_);
-      ASSERT_TRUE(loaded) << loaded.error().message;
-      ASSERT_EQ(loaded->digest(), own.digest());
-      own = *std::move(loaded);
-    }
+    ASSERT_NO_FATAL_FAILURE(cluster_.reload({1, 2, 3, 4, 5}, random_));
     cluster_.expect_clean();
   }
   uint64_t transactions() { return cluster_.node(2).queues->counters().transactions; }

@@ -192,7 +192,7 @@ TEST_F(Staged, AGroupThatFailsDuringTheVoteHoldsNoOtherKeys) {
 
 TEST_F(Staged, AGroupKeepsNoMoreStepsThanFitIntoItsWorkingMemory) {
   const GroupId group(5);
-  cluster_.log(group).apply(state::block_of({}, {state::encoded({"#12", "1000000"})}));
+  cluster_.set_ceiling(group, 1'000'000);
   for (uint64_t client = 1; client <= 12; ++client)
     cluster_.submit({"del", fmt::format("{{a}}{:40000}", client), fmt::format("{{b}}{}", client)},
                     client);

@@ -89,9 +89,7 @@ TEST_F(UnlockedReads, WriteNothing) {
   EXPECT_THAT(read({"xread", "STREAMS", "{b}none", "e", "0", "0"}), HasSubstr("entry"));
   EXPECT_EQ(read({"sintercard", "2", "c", "d"}), ":1\r\n");
   EXPECT_EQ(read({"evalsha_ro", digest, "2", "a", "b"}), "*2\r\n" + bulk("0") + ":5000\r\n");
-  EXPECT_EQ(
-      cluster_.await(cluster_.submit_encoded(encoded_transaction({{"strlen", "a"}, {"dbsize"}}))),
-      "*2\r\n:1\r\n:5\r\n");
+  EXPECT_EQ(cluster_.exec({{"strlen", "a"}, {"dbsize"}}), "*2\r\n:1\r\n:5\r\n");
   EXPECT_EQ(read({"dbsize"}), ":5\r\n");
   EXPECT_EQ(read({"keys", "[ab]"}), pair_of("b", "a"));
   EXPECT_THAT(read({"randomkey"}), StartsWith("$1\r\n"));

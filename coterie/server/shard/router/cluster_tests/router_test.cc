@@ -97,9 +97,7 @@ TEST_F(Routed, LongQueuesStayWhereTheyAre) {
   fill("a", 10'000);
   fill("b", 10'000);
   EXPECT_EQ(cluster_.run({"lmove", "a", "b", "LEFT", "RIGHT"}), bulk("0" + std::string(100, '.')));
-  EXPECT_EQ(cluster_.await(cluster_.submit_encoded(
-                encoded_transaction({{"sadd", "c", "q"}, {"lpush", "b", "x"}}))),
-            "*2\r\n:1\r\n:10002\r\n");
+  EXPECT_EQ(cluster_.exec({{"sadd", "c", "q"}, {"lpush", "b", "x"}}), "*2\r\n:1\r\n:10002\r\n");
   EXPECT_EQ(counters().fetched_bytes, 0u);
   cluster_.expect_clean();
 }
@@ -141,8 +139,7 @@ TEST_F(Routed, ManyScriptsInOneTransactionFindTheirKeysTogether) {
                        "redis.call('incr', 'a') end",
                        "0", "k" + std::to_string(i)});
   }
-  EXPECT_THAT(cluster_.await(cluster_.submit_encoded(encoded_transaction(scripts))),
-              StartsWith("*100\r\n"));
+  EXPECT_THAT(cluster_.exec(scripts), StartsWith("*100\r\n"));
   EXPECT_EQ(counters().escalations, 0u);
 }
 
@@ -237,14 +234,11 @@ TEST_F(Routed, WatchSpansGroups) {
         {0, "a", static_cast<uint64_t>(std::stoll(seen.elements[0].text))},
         {0, "b", static_cast<uint64_t>(std::stoll(seen.elements[1].text))}};
   };
-  const auto exec = [&](const std::vector<state::Guard>& guards) {
-    return cluster_.await(cluster_.submit_encoded(encoded_transaction({{"incr", "c"}}, guards)));
-  };
-  EXPECT_EQ(exec(watch()), "*1\r\n:1\r\n");
+  EXPECT_EQ(cluster_.exec({{"incr", "c"}}, watch()), "*1\r\n:1\r\n");
   const std::vector<state::Guard> guards = watch();
   cluster_.run({"set", "b", "came"});
   cluster_.run({"del", "b"});
-  EXPECT_EQ(exec(guards), "*-1\r\n");
+  EXPECT_EQ(cluster_.exec({{"incr", "c"}}, guards), "*-1\r\n");
 }
 
 TEST_F(Routed, OnceAndFenceHoldInEveryGroup) {
@@ -304,15 +298,7 @@ TEST_F(Routed, LocksAndWaitingRequestsSurviveASnapshot) {
     cluster_.submit({"incr", "a"}, client + 10);
   }
   Random random(1);
-  while (cluster_.step()) {
-    for (uint64_t group = 1; group <= 5; ++group) {
-      state::State& state = cluster_.log(GroupId(group)).state;
-      Result<state::State> loaded = state::load(state::snapshot_of(state, random), random);
-      ASSERT_TRUE(loaded) << loaded.error().message;
-      ASSERT_EQ(loaded->digest(), state.digest());
-      state = *std::move(loaded);
-    }
-  }
+  while (cluster_.step()) ASSERT_NO_FATAL_FAILURE(cluster_.reload({1, 2, 3, 4, 5}, random));
   EXPECT_EQ(cluster_.node().queues->waiting(), 1u);
   EXPECT_TRUE(cluster_.node().queues->idle());
   cluster_.expect_clean();
@@ -347,10 +333,7 @@ TEST_F(Routed, AWriteThatItsClientHasGivenUpIsNotSentMuchLater) {
 TEST_F(Routed, AScriptThatNamesAKeyAfterTheTimeDoesNotLockEverything) {
   const node::Ticket ticket = cluster_.submit(
       {"eval", "return redis.call('incr', table.concat(redis.call('time'), '.'))", "2", "a", "b"});
-  while (cluster_.step()) {
-    for (uint64_t group = 1; group <= 5; ++group) ++cluster_.log(GroupId(group)).now_ms;
-  }
-  EXPECT_EQ(cluster_.await(ticket), ":1\r\n");
+  EXPECT_EQ(cluster_.await_while_time_passes(ticket), ":1\r\n");
   EXPECT_EQ(counters().escalations, 0u);
   cluster_.expect_clean();
 }
@@ -407,13 +390,10 @@ TEST_F(Routed, AGroupThatHasMissedAFunctionGetsItWithTheNextRequest) {
 TEST_F(Routed, APopWhoseReplyIsTooLargeTakesNothing) {
   fill("a", 5'000);
   for (const GroupId group : {state::control_group, GroupId(5)})
-    cluster_.log(group).apply(state::block_of({}, {state::encoded({"#12", "1000000"})}));
+    cluster_.set_ceiling(group, 1'000'000);
   EXPECT_THAT(cluster_.run({"lmpop", "2", "b", "a", "LEFT", "COUNT", "5000"}).substr(0, 200),
               StartsWith("-"));
-  EXPECT_THAT(cluster_
-                  .await(cluster_.submit_encoded(
-                      encoded_transaction({{"incr", "c"}, {"lpop", "a", "5000"}})))
-                  .substr(0, 200),
+  EXPECT_THAT(cluster_.exec({{"incr", "c"}, {"lpop", "a", "5000"}}).substr(0, 200),
               StartsWith("*2\r\n:1\r\n-"));
   EXPECT_EQ(cluster_.run({"llen", "a"}), ":5000\r\n");
 }
@@ -424,9 +404,7 @@ TEST_F(Routed, WatchIsInDoubtIfTheFormerOwnerHasToldNothing) {
   cluster_.run({"set", "a", "came"});
   cluster_.run({"del", "a"});
   cluster_.hand_over({{state::key_slot("a"), state::key_slot("a")}}, GroupId(2));
-  EXPECT_THAT(
-      cluster_.await(cluster_.submit_encoded(encoded_transaction({{"incr", "a"}}, {guard}))),
-      StartsWith("-EXECABORT"));
+  EXPECT_THAT(cluster_.exec({{"incr", "a"}}, {guard}), StartsWith("-EXECABORT"));
 }
 
 TEST(BlockingPop, GetsAnElementThatIsPushedAtAnyStep) {

@@ -27,18 +27,13 @@ class SharedLimits : public ::testing::Test {
     return fmt::format("t:{{{}}}{}", "abcd"[number % 4], number);
   }
   void set_ceiling(uint64_t bytes) {
-    for (uint64_t group = 1; group <= 5; ++group)
-      cluster_.log(GroupId(group))
-          .apply(state::block_of({}, {state::encoded({"#12", std::to_string(bytes)})}));
+    for (uint64_t group = 1; group <= 5; ++group) cluster_.set_ceiling(GroupId(group), bytes);
     cluster_.pass(seconds(1));
   }
   void set_quota() {
     ASSERT_EQ(run({"#15", "setquota", "t", "100000", "PREFIX", "t:"}), "+OK\r\n");
   }
   std::string run(const Words& words) { return cluster_.run(words); }
-  std::string multi(const std::vector<Words>& commands) {
-    return cluster_.await(cluster_.submit_encoded(encoded_transaction(commands)));
-  }
   // Writes every `step`th key until one is refused.
   void fill(int step, size_t value_bytes = 1'000) {
     std::string reply = "+OK\r\n";
@@ -100,12 +95,13 @@ TEST_F(SharedLimits, AFullQuotaRefusesOnlyWhatAddsToIt) {
               StartsWith("-OOM"));
   run({"set", "t:{b}large", std::string(110'000, 'x')});
   run({"set", "{a}large", std::string(10'000, 'x')});
-  EXPECT_THAT(multi({{"incr", "a"}, {"incr", "t:{b}"}}), HasSubstr("because of: OOM"));
+  EXPECT_THAT(cluster_.exec({{"incr", "a"}, {"incr", "t:{b}"}}), HasSubstr("because of: OOM"));
   EXPECT_THAT(run({"rename", "{a}large", "t:{c}"}), HasSubstr("the quota 't'"));
-  EXPECT_EQ(multi({{"strlen", "t:{b}large"}, {"incr", "b"}, {"incr", "a"}}),
+  EXPECT_EQ(cluster_.exec({{"strlen", "t:{b}large"}, {"incr", "b"}, {"incr", "a"}}),
             "*3\r\n:110000\r\n:1\r\n:1\r\n");
   EXPECT_EQ(run({"rename", "t:{b}large", "t:{c}"}), "+OK\r\n");
-  EXPECT_EQ(multi({{"del", "t:{c}"}, {"incr", "c"}, {"incr", "a"}}), "*3\r\n:1\r\n:1\r\n:2\r\n");
+  EXPECT_EQ(cluster_.exec({{"del", "t:{c}"}, {"incr", "c"}, {"incr", "a"}}),
+            "*3\r\n:1\r\n:1\r\n:2\r\n");
 }
 
 TEST_F(SharedLimits, ASwapCannotOverfillADatabase) {
@@ -120,8 +116,9 @@ TEST_F(SharedLimits, AStepThatIsTooLargeIsRefusedByItself) {
   set_ceiling(20'000'000);
   run({"set", "b", std::string(5'000, 'x')});
   for (const char* bitmap : {"b", "c"}) {
-    EXPECT_THAT(multi({{"incr", "a"}, {"setbit", bitmap, "400000000", "1"}, {"append", "b", "x"}}),
-                ::testing::MatchesRegex("\\*3\r\n:.\r\n-OOM[^\r]*\r\n:500.\r\n"));
+    EXPECT_THAT(
+        cluster_.exec({{"incr", "a"}, {"setbit", bitmap, "400000000", "1"}, {"append", "b", "x"}}),
+        ::testing::MatchesRegex("\\*3\r\n:.\r\n-OOM[^\r]*\r\n:500.\r\n"));
   }
   EXPECT_LT(used(), 100'000);
 }
@@ -185,13 +182,7 @@ TEST_F(SharedLimits, SurviveASnapshotAtEveryStep) {
   set_quota();
   const node::Ticket ticket = cluster_.submit({"eval", grow_all, "2", key(0), key(1), "30000"});
   Random random(1);
-  while (cluster_.step()) {
-    state::State& state = cluster_.log(GroupId(2)).state;
-    Result<state::State> loaded = state::load(state::snapshot_of(state, random), random);
-    ASSERT_TRUE(loaded) << loaded.error().message;
-    ASSERT_EQ(loaded->digest(), state.digest());
-    state = *std::move(loaded);
-  }
+  while (cluster_.step()) ASSERT_NO_FATAL_FAILURE(cluster_.reload({2}, random));
   EXPECT_EQ(cluster_.await(ticket), ":1\r\n");
 }
 
@@ -275,7 +266,7 @@ TEST_F(SharedLimits, DataGroupsKeepFewScriptsAndRunAll) {
     calls.push_back({"evalsha", run({"script", "load", source}).substr(5, 40), "1", "b"});
   }
   for (int turn = 0; turn < 2; ++turn) {
-    EXPECT_EQ(multi(calls), "*3\r\n:1\r\n:2\r\n:3\r\n");
+    EXPECT_EQ(cluster_.exec(calls), "*3\r\n:1\r\n:2\r\n:3\r\n");
     EXPECT_EQ(cluster_.state(GroupId(2)).data().scripts.size(), 1u);
     EXPECT_EQ(run(calls[0]), ":1\r\n");
   }
@@ -330,10 +321,11 @@ TEST_F(SharedLimits, TheGroupsOfASearchShareTheRoomForTheirFindings) {
   const Words search{"ft.search", "i", "*", "limit", "29", "1"};
   add(0);
   EXPECT_THAT(run(search), HasSubstr(value));
-  EXPECT_THAT(multi({search, {"set", "a", "1"}}), HasSubstr(value));
+  EXPECT_THAT(cluster_.exec({search, {"set", "a", "1"}}), HasSubstr(value));
   for (const int group : {1, 2, 3}) add(group);
   EXPECT_THAT(run(search).substr(0, 80), StartsWith("-OOM the results need more than the 4000000"));
-  EXPECT_THAT(multi({search, {"set", "a", "1"}}).substr(0, 80), HasSubstr("-OOM the results"));
+  EXPECT_THAT(cluster_.exec({search, {"set", "a", "1"}}).substr(0, 80),
+              HasSubstr("-OOM the results"));
   EXPECT_THAT(run({"ft.search", "i", "*"}), HasSubstr(value));
 }
 

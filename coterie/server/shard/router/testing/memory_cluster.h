@@ -20,6 +20,14 @@
 
 namespace coterie::shard {
 
+// EXEC with these commands.
+inline std::string encoded_transaction(const std::vector<std::vector<std::string>>& commands,
+                                       const std::vector<state::Guard>& guards = {}) {
+  std::string queued;
+  for (const std::vector<std::string>& words : commands) queued += state::encoded(words);
+  return state::encoded({"#5", state::encode_guards(guards), queued});
+}
+
 class MemoryCluster {
  public:
   using Words = std::vector<std::string>;
@@ -188,6 +196,17 @@ class MemoryCluster {
   std::string run(const Words& words, uint64_t connection = 1) {
     return await(submit(words, connection));
   }
+  std::string exec(const std::vector<Words>& commands,
+                   const std::vector<state::Guard>& guards = {}) {
+    return await(submit_encoded(encoded_transaction(commands, guards)));
+  }
+  // Each entry has a later time than the one before.
+  std::string await_while_time_passes(node::Ticket ticket) {
+    while (step()) {
+      for (auto& [group, log] : groups_) ++log.now_ms;
+    }
+    return await(ticket);
+  }
   std::string await(node::Ticket ticket) {
     settle();
     for (int i = 0; i < 1'000 && reply(ticket).empty(); ++i) pass(milliseconds(20));
@@ -253,6 +272,21 @@ class MemoryCluster {
       attempt.commit(parts, [](Attempt::Fate, const Reply&) {});
     });
     settle();
+  }
+
+  // Replaces the state of each of these groups by what is loaded from its snapshot.
+  void reload(std::initializer_list<uint64_t> groups, Random& random) {
+    for (const uint64_t group : groups) {
+      state::State& own = log(GroupId(group)).state;
+      Result<state::State> loaded = state::load(state::snapshot_of(own, random), random);
+      ASSERT_TRUE(loaded) << loaded.error().message;
+      ASSERT_EQ(loaded->digest(), own.digest());
+      own = *std::move(loaded);
+    }
+  }
+
+  void set_ceiling(GroupId group, uint64_t bytes) {
+    log(group).apply(state::block_of({}, {state::encoded({"#12", std::to_string(bytes)})}));
   }
 
   // No lock or decision is left, and every step has answered as it did in its speculation.
@@ -350,13 +384,5 @@ class MemoryCluster {
   node::Ticket last_ticket_ = 0;
   uint64_t imports_ = 0, entries_ = 0;
 };
-
-// EXEC with these commands.
-inline std::string encoded_transaction(const std::vector<MemoryCluster::Words>& commands,
-                                       const std::vector<state::Guard>& guards = {}) {
-  std::string queued;
-  for (const MemoryCluster::Words& words : commands) queued += state::encoded(words);
-  return state::encoded({"#5", state::encode_guards(guards), queued});
-}
 
 }  // namespace coterie::shard
