@@ -1,12 +1,10 @@
 // The log and the snapshots under the real cipher: what they hide, what they refuse, and how a start
 // classifies changes to them.
-#include <fstream>
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/base/test_paths.h"
 #include "coterie/base/text/escaping.h"
 #include "coterie/server/encryption/cryptography.h"
 #include "coterie/server/log/log_test_util.h"
@@ -244,32 +242,16 @@ class CountingCryptography final : public Cryptography {
   uint8_t next_ = 0;
 };
 
-// The indented hex digits behind the line that begins with **title**.
-std::string documented_hex(const std::string& title) {
-  std::ifstream page(source_path("docs/formats/encrypted-files.md"));
-  std::string line, digits;
-  while (std::getline(page, line) && !line.starts_with("**" + title + "**")) continue;
-  while (std::getline(page, line) && (digits.empty() || line.starts_with("    "))) {
-    if (line.starts_with("    ")) digits += line;
-    std::erase(digits, ' ');
-  }
-  return digits;
-}
-
-std::string hex_without_padding(std::string_view bytes) {
-  return in_hex(bytes.substr(0, bytes.find_last_not_of('\0') + 1));
-}
-
 TEST(EncryptedFormat, SegmentsAreAsDocumented) {
   CountingCryptography cryptography;
   const ReplicaId replica{{0, 10}};
   const DataKey key = Keyring(cryptography, key_of('a'), {}).make_key(segment_identity(2, replica));
   const Payload header = encode_segment_header({2, {{0, 12}}, replica, 8192, key.wrapped});
-  EXPECT_EQ(documented_hex("segment header"), hex_without_padding(header.view()));
+  expect_written("encrypted-files", "segment header", without_zeros(header.view()));
   BatchBuilder batch(2, replica, 4096, &key);
   batch.add(RecordKind::opening, encode_opening({1, 8192}));
   batch.add(RecordKind::reset, encode_reset(Index(101)));
-  EXPECT_EQ(documented_hex("batch"), hex_without_padding(batch.take()[0].view()));
+  expect_written("encrypted-files", "batch", without_zeros(batch.take()[0].view()));
 }
 
 TEST(EncryptedFormat, SnapshotsAreAsDocumented) {
@@ -280,7 +262,7 @@ TEST(EncryptedFormat, SnapshotsAreAsDocumented) {
   writer.append(Payload::copy_of("hello"));
   writer.finish([](const Result<SnapshotFile>&) {});
   disk.run_completions();
-  EXPECT_EQ(documented_hex("snapshot"), in_hex(disk.content(snapshot_name(Index(7)))));
+  expect_written("encrypted-files", "snapshot", disk.content(snapshot_name(Index(7))));
 }
 
 }  // namespace

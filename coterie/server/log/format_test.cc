@@ -1,7 +1,5 @@
 // The bytes in docs/formats are those of this program: each example there is decoded, and is what
 // this program writes for the same meaning.
-#include <fstream>
-#include <sstream>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,8 +7,6 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/crc32c.h"
 #include "coterie/base/entry.h"
-#include "coterie/base/test_paths.h"
-#include "coterie/base/text/escaping.h"
 #include "coterie/server/log/backlog_format.h"
 #include "coterie/server/log/identity_format.h"
 #include "coterie/server/log/log_test_util.h"
@@ -21,38 +17,6 @@
 
 namespace coterie::store::testing {
 namespace {
-
-// The indented bytes behind the line that begins with **title** in docs/formats/<page>.md.
-std::string example(const std::string& page, const std::string& title) {
-  std::ifstream file(source_path("docs/formats/" + page + ".md"));
-  EXPECT_TRUE(file.good()) << page;
-  std::string line;
-  while (std::getline(file, line) && !line.starts_with("**" + title + "**")) {
-  }
-  std::string bytes;
-  bool begun = false;
-  while (std::getline(file, line)) {
-    if (!line.starts_with("    ")) {
-      if (begun) break;
-      continue;
-    }
-    begun = true;
-    std::istringstream words(line);
-    std::string word;
-    while (words >> word) bytes.push_back(static_cast<char>(std::stoul(word, nullptr, 16)));
-  }
-  return bytes;
-}
-
-// The example is what this program writes.
-void expect_written(const std::string& page, const std::string& title, std::string_view written) {
-  EXPECT_EQ(in_hex(example(page, title)), in_hex(written)) << page << ".md, " << title;
-}
-
-std::string without_zeros(std::string bytes) {
-  bytes.resize(bytes.find_last_not_of('\0') + 1);
-  return bytes;
-}
 
 ReplicaId replica() { return {{0, 10}}; }
 ClusterId cluster() { return {{0, 12}}; }

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <algorithm>
+#include <fstream>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +17,8 @@
 
 #include "coterie/base/coverage_count.h"
 #include "coterie/base/entry.h"
+#include "coterie/base/test_paths.h"
+#include "coterie/base/text/escaping.h"
 #include "coterie/server/log/log.h"
 #include "coterie/server/log/recover_files.h"
 #include "coterie/server/log/recovery.h"
@@ -62,6 +66,31 @@ inline std::string joined(const std::vector<Payload>& parts) {
   std::string bytes;
   for (const Payload& part : parts) bytes += part.view();
   return bytes;
+}
+
+// The indented bytes behind the line that begins with **title** in docs/formats/<page>.md.
+inline std::string example(const std::string& page, const std::string& title) {
+  std::ifstream file(source_path("docs/formats/" + page + ".md"));
+  EXPECT_TRUE(file.good()) << page;
+  std::string line, bytes;
+  while (std::getline(file, line) && !line.starts_with("**" + title + "**")) continue;
+  while (std::getline(file, line) && (bytes.empty() || line.starts_with("    "))) {
+    if (!line.starts_with("    ")) continue;
+    std::istringstream words(line);
+    for (std::string word; words >> word;)
+      bytes += static_cast<char>(std::stoul(word, nullptr, 16));
+  }
+  return bytes;
+}
+
+// The example is what this program writes.
+inline void expect_written(const std::string& page, const std::string& title,
+                           std::string_view written) {
+  EXPECT_EQ(in_hex(example(page, title)), in_hex(written)) << page << ".md, " << title;
+}
+
+inline std::string_view without_zeros(std::string_view bytes) {
+  return bytes.substr(0, bytes.find_last_not_of('\0') + 1);
 }
 
 inline Files files_on(const sim::SimDisk& disk) {

@@ -223,10 +223,13 @@ TEST_F(FileStoreTest, AnyOtherErrorFromSyncingTheDirectoryFailsAndNamesTheFileSy
 
 TEST_F(FileStoreTest, ADirectoryThatCannotBeMadeSaysWhy) {
   std::ofstream(scratch_.path("file")) << "x";
-  const auto opened = FileStore::open({.directory = scratch_.path("file/data")}, calls_);
-  ASSERT_FALSE(opened);
-  EXPECT_NE(opened.error().message.find("Not a directory"), std::string::npos)
-      << opened.error().message;
+  for (const char* path : {"file", "file/data"}) {
+    const auto opened = FileStore::open({.directory = scratch_.path(path)}, calls_);
+    ASSERT_FALSE(opened) << path;
+    EXPECT_EQ(opened.error().fault, Fault::io) << path;
+    EXPECT_THAT(opened.error().message, testing::HasSubstr("Not a directory"));
+  }
+  EXPECT_TRUE(FileStore::open({.directory = scratch_.path("new/and/deep")}, calls_));
 }
 
 TEST_F(FileStoreTest, ASignalDuringTheAllocationIsNotItsFailure) {
@@ -431,18 +434,6 @@ TEST_F(FileStoreTest, ADirectoryServesOneProcess) {
   EXPECT_FALSE(FileStore::open({.directory = scratch_.path("data")}, calls_)) << "nor twice in one";
   store_.reset();
   EXPECT_TRUE(FileStore::open({.directory = scratch_.path("data")}, calls_));
-}
-
-TEST(FileStoreOpen, SaysWhatIsWrongWithADirectory) {
-  ScratchDir scratch;
-  FileCalls calls;
-  ::close(::open(scratch.path("file").c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0640));
-  const auto store = FileStore::open({.directory = scratch.path("file")}, calls);
-  ASSERT_FALSE(store);
-  EXPECT_EQ(store.error().fault, Fault::io);
-  EXPECT_NE(store.error().message.find("Not a directory"), std::string::npos)
-      << store.error().message;
-  EXPECT_TRUE(FileStore::open({.directory = scratch.path("new/and/deep")}, calls));
 }
 
 }  // namespace

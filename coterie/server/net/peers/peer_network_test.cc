@@ -7,6 +7,7 @@
 
 #include "coterie/server/net/peers/peer_secret.h"
 #include "coterie/server/net/peers/preamble.h"
+#include "coterie/server/net/sockets/tcp_listener.h"
 #include "coterie/server/net/testing/loop_for_test.h"
 #include "coterie/server/world/frame.h"
 
@@ -441,23 +442,18 @@ TEST_F(PeerNetworkTest, AFullQueueBreaksTheLinkAndItComesBack) {
 
 // What a port without a process behind it does: the kernel accepts, nobody answers.
 TEST_F(PeerNetworkTest, AListeningSocketAloneIsNoPeer) {
-  const int listener = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t length = sizeof(address);
-  ASSERT_EQ(::bind(listener, reinterpret_cast<sockaddr*>(&address), length), 0);
-  ASSERT_EQ(::listen(listener, 8), 0);
-  ASSERT_EQ(::getsockname(listener, reinterpret_cast<sockaddr*>(&address), &length), 0);
+  Poller poller;
+  Timers timers;
+  TcpListener listener(poller, timers, "nobody", nullptr);
+  ASSERT_TRUE(listener.open({"127.0.0.1", 0}));
   NetOptions impatient = options(1);
-  impatient.nodes[NodeId(2)] = loopback(ntohs(address.sin_port));
+  impatient.nodes[NodeId(2)] = loopback(listener.port());
   impatient.peers.attempt_timeout = milliseconds(50);
   Node one(impatient);
   log_says(*one.world, 1,
            "cannot reach node 2 at " + impatient.nodes[NodeId(2)] + ": it does not answer");
   EXPECT_FALSE(one.reaches(2));
   EXPECT_EQ(one.process.count(NodeId(2), LinkChange::outgoing_up), 0);
-  ::close(listener);
 }
 
 TEST_F(PeerNetworkTest, ALinkThatBreaksAtOnceIsNotDialledInARush) {

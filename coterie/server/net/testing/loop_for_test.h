@@ -3,11 +3,14 @@
 // sleeps.
 #pragma once
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <fstream>
 #include <functional>
 #include <initializer_list>
 #include <memory>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -64,9 +67,7 @@ class RecordingProcess : public Process {
   }
   void note(std::string what) { events.push_back(std::move(what)); }
   int count(NodeId peer, LinkChange change) const {
-    int found = 0;
-    for (const auto& link : links) found += link == std::pair{peer, change} ? 1 : 0;
-    return found;
+    return static_cast<int>(std::ranges::count(links, std::pair{peer, change}));
   }
 
   std::vector<std::pair<NodeId, std::string>> frames;
@@ -110,13 +111,9 @@ inline std::unique_ptr<NetWorld> open_for_test(NetOptions options, FileCalls* ca
 inline std::string loopback(uint16_t port) { return "127.0.0.1:" + std::to_string(port); }
 
 inline std::string text_of_file(const std::string& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  std::string text;
-  char part[4096];
-  for (ssize_t got = 0; fd >= 0 && (got = ::read(fd, part, sizeof(part))) > 0;)
-    text.append(part, static_cast<size_t>(got));
-  if (fd >= 0) ::close(fd);
-  return text;
+  std::ostringstream text;
+  text << std::ifstream(path, std::ios::binary).rdbuf();
+  return text.str();
 }
 
 // A client's socket that never waits.

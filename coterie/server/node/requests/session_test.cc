@@ -102,6 +102,13 @@ class Bench {
   std::map<Ticket, std::string> answers;
 };
 
+struct OpenBench : Bench {
+  explicit OpenBench(uint64_t window = 4'096, Duration request_timeout = seconds(10))
+      : Bench(window, request_timeout) {
+    open();
+  }
+};
+
 TEST(Session, RequestsBeforeItIsOpenAreSentWhenItIs) {
   Bench bench;
   bench.submit(1, "incr", {"n"});
@@ -112,8 +119,7 @@ TEST(Session, RequestsBeforeItIsOpenAreSentWhenItIs) {
 }
 
 TEST(Session, SentAgainIsAppliedOnce) {
-  Bench bench;
-  bench.open();
+  OpenBench bench;
   bench.submit(1, "incr", {"n"});
   bench.submit(2, "incr", {"n"});
   ASSERT_TRUE(bench.take());
@@ -127,8 +133,7 @@ TEST(Session, SentAgainIsAppliedOnce) {
 }
 
 TEST(Session, ALostBlockLeavesAGapThatIsMended) {
-  Bench bench;
-  bench.open();
+  OpenBench bench;
   bench.submit(1, "incr", {"n"});
   const Payload lost = bench.session->flush(at(0));
   ASSERT_FALSE(lost.empty());
@@ -142,8 +147,7 @@ TEST(Session, ALostBlockLeavesAGapThatIsMended) {
 }
 
 TEST(Session, WithoutProgressItSendsAgainByItself) {
-  Bench bench;
-  bench.open();
+  OpenBench bench;
   bench.submit(1, "incr", {"n"});
   ASSERT_FALSE(bench.session->flush(at(0)).empty());  // lost
   bench.session->tick(at(500));
@@ -154,8 +158,7 @@ TEST(Session, WithoutProgressItSendsAgainByItself) {
 }
 
 TEST(Session, RepliesComeFromASnapshotThatSkippedTheEntries) {
-  Bench bench;
-  bench.open();
+  OpenBench bench;
   bench.submit(1, "incr", {"n"});
   bench.submit(2, "blpop", {"q", "0"});
   ASSERT_TRUE(bench.take());
@@ -169,8 +172,7 @@ TEST(Session, RepliesComeFromASnapshotThatSkippedTheEntries) {
 }
 
 TEST(Session, AWaitersReplySurvivesLaterAcknowledgementsAndASnapshot) {
-  Bench bench;
-  bench.open();
+  OpenBench bench;
   bench.submit(1, "blpop", {"q", "0"});
   ASSERT_TRUE(bench.commit());
   // Many later requests are answered and acknowledged while it waits.
@@ -189,8 +191,7 @@ TEST(Session, AWaitersReplySurvivesLaterAcknowledgementsAndASnapshot) {
 }
 
 TEST(Session, ACancelledWaiterTakesNothing) {
-  Bench bench;
-  bench.open();
+  OpenBench bench;
   bench.submit(1, "blpop", {"q", "0"});
   ASSERT_TRUE(bench.commit());
   bench.session->cancel(1, at(0));
@@ -203,8 +204,7 @@ TEST(Session, ACancelledWaiterTakesNothing) {
 }
 
 TEST(Session, TimeOutsSayWhetherItWasSent) {
-  Bench bench;
-  bench.open();
+  OpenBench bench;
   bench.submit(1, "incr", {"n"});
   ASSERT_FALSE(bench.session->flush(at(0)).empty());
   bench.submit(2, "incr", {"n"});  // no leader: never sent
@@ -221,8 +221,7 @@ TEST(Session, TimeOutsSayWhetherItWasSent) {
 
 // Clients are read again once nobody waits any more, though the outcome of what was sent is open.
 TEST(Session, WhatWasGivenUpIsNotPending) {
-  Bench bench;
-  bench.open();
+  OpenBench bench;
   bench.submit(1, "set", {"k", std::string_view("vvvvvvvvvv")});
   bench.submit(2, "incr", {"n"});
   ASSERT_FALSE(bench.session->flush(at(0)).empty());
@@ -236,8 +235,7 @@ TEST(Session, WhatWasGivenUpIsNotPending) {
 
 // On a slow link the same again would only be in the way of what comes next.
 TEST(Session, WithoutProgressItSendsAgainEverMoreSlowly) {
-  Bench bench(4'096, seconds(3'600));
-  bench.open();
+  OpenBench bench(4'096, seconds(3'600));
   bench.submit(1, "incr", {"n"});
   ASSERT_FALSE(bench.session->flush(at(0)).empty());
   std::vector<int64_t> sent;
@@ -251,8 +249,7 @@ TEST(Session, WithoutProgressItSendsAgainEverMoreSlowly) {
 }
 
 TEST(Session, ClosedByTheLogItGoesOnInANewOneExactlyOnce) {
-  Bench bench;
-  bench.open();
+  OpenBench bench;
   const SessionId first = bench.session->id();
   bench.submit(1, "blpop", {"q", "0"});
   ASSERT_TRUE(bench.commit());
@@ -293,8 +290,7 @@ TEST(Session, AnUnblockedClientFindsItsReplyInASnapshot) {
 // What had been sent may have been applied, and nothing is left that could tell: it is unknown, and
 // never sent again. What had not been sent goes on in a new session.
 TEST(Session, FoundClosedInASnapshotItSendsNothingTwice) {
-  Bench bench(2);
-  bench.open();
+  OpenBench bench(2);
   bench.submit(1, "blpop", {"q", "0"});
   bench.submit(2, "incr", {"n"});
   bench.submit(3, "incr", {"n"});  // beyond the window
@@ -311,8 +307,7 @@ TEST(Session, FoundClosedInASnapshotItSendsNothingTwice) {
 }
 
 TEST(Session, TheWindowIsKept) {
-  Bench bench(10);
-  bench.open();
+  OpenBench bench(10);
   for (Ticket ticket = 1; ticket <= 25; ++ticket) bench.submit(ticket, "incr", {"n"});
   for (int i = 0; i < 3; ++i) {
     ASSERT_TRUE(bench.take());
