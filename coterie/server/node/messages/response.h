@@ -1,6 +1,7 @@
 // A reply together with the fate of its request. Whoever gives up on a request says so by a type, and
-// the router and the connections decide by that type, never by the words of an error. Logs and frames
-// hold a reply only as RESP, so response.cc is the one place that finds the type of such an error again.
+// the router and the connections decide by that type. Logs and frames hold a reply only as RESP, so
+// response.cc is the one place that finds the type of such an error again: a Failure by its code, and a
+// Cause by its first words where several causes share a code.
 #pragma once
 
 #include <string_view>
