@@ -56,6 +56,10 @@ Error FileStore::failure(int error, std::string_view what, std::string_view name
                              std::strerror(error))};
 }
 
+Error FileStore::no_file(std::string_view name) const {
+  return {Fault::not_found, fmt::format("there is no file {}/{}", settings_.directory, name)};
+}
+
 Result<std::unique_ptr<FileStore>> FileStore::open(Settings settings, FileCalls& calls) {
   std::unique_ptr<FileStore> store(new FileStore(std::move(settings), calls));
   const std::string& path = store->settings_.directory;
@@ -128,19 +132,21 @@ Result<void> FileStore::lock() {
   return {};
 }
 
-// Files whose making was cut short by a crash were never promised to anybody.
-Result<void> FileStore::remove_leftovers() {
+Result<std::vector<std::string>> FileStore::names() const {
   const int fd = ::openat(directory_, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   DIR* listing = fd < 0 ? nullptr : ::fdopendir(fd);
   if (listing == nullptr) return std::unexpected(failure(errno, "list", ""));
-  std::vector<std::string> leftovers;
-  while (const dirent* entry = ::readdir(listing)) {
-    if (std::string_view(entry->d_name).starts_with(unfinished_prefix)) {
-      leftovers.emplace_back(entry->d_name);
-    }
-  }
+  std::vector<std::string> all;
+  while (const dirent* entry = ::readdir(listing)) all.emplace_back(entry->d_name);
   ::closedir(listing);
-  for (const std::string& name : leftovers) {
+  return all;
+}
+
+// Files whose making was cut short by a crash were never promised to anybody.
+Result<void> FileStore::remove_leftovers() {
+  COTERIE_TRY(all, names());
+  for (const std::string& name : all) {
+    if (!name.starts_with(unfinished_prefix)) continue;
     COTERIE_COVERAGE_MARK("file half made before a crash");
     ::unlinkat(directory_, name.c_str(), 0);
   }
@@ -160,22 +166,15 @@ std::optional<uint64_t> FileStore::free_bytes() const {
 }
 
 Result<std::vector<FileInfo>> FileStore::list() {
-  const int fd = ::openat(directory_, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  DIR* listing = fd < 0 ? nullptr : ::fdopendir(fd);
-  if (listing == nullptr) return std::unexpected(failure(errno, "list", ""));
+  COTERIE_TRY(all, names());
   std::vector<FileInfo> files;
-  while (const dirent* entry = ::readdir(listing)) {
+  for (const std::string& name : all) {
     struct stat info {};
-    if (entry->d_name[0] == '.' ||
-        ::fstatat(directory_, entry->d_name, &info, AT_SYMLINK_NOFOLLOW) != 0 ||
-        !S_ISREG(info.st_mode)) {
-      continue;
-    }
-    files.push_back({entry->d_name, static_cast<uint64_t>(info.st_size)});
+    if (name[0] != '.' && ::fstatat(directory_, name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0 &&
+        S_ISREG(info.st_mode))
+      files.push_back({name, static_cast<uint64_t>(info.st_size)});
   }
-  ::closedir(listing);
-  std::sort(files.begin(), files.end(),
-            [](const FileInfo& a, const FileInfo& b) { return a.name < b.name; });
+  std::ranges::sort(files, {}, &FileInfo::name);
   return files;
 }
 
@@ -210,9 +209,7 @@ Result<FileStore::OpenFilePtr> FileStore::file(const std::string& name, bool rea
     return found->second;
   }
   const int fd = calls_.open_at(directory_, name, O_RDWR);
-  if (fd == -ENOENT) {
-    return fail(Fault::not_found, fmt::format("there is no file {}/{}", settings_.directory, name));
-  }
+  if (fd == -ENOENT) return std::unexpected(no_file(name));
   if (fd < 0) return std::unexpected(failure(-fd, "open", name, reads_back));
   auto opened = std::make_shared<OpenFile>(calls_, fd, name);
   const int64_t size = calls_.size_of(fd);

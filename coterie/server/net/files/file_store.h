@@ -75,6 +75,7 @@ class FileStore {
   FileStore(Settings settings, FileCalls& calls);
   int make_directory();  // 0, or the errno
   Result<void> lock();
+  Result<std::vector<std::string>> names() const;  // of everything in the directory
   Result<void> remove_leftovers();
   Result<OpenFilePtr> file(const std::string& name, bool reads_back = false);
   void forget(const std::string& name);
@@ -90,6 +91,7 @@ class FileStore {
   Result<void> remove(const DiskTask& task, const Breathe& breathe);
   void free_blocks(OpenFile& removed, const Breathe& breathe);
   Result<void> sync_directory();
+  Error no_file(std::string_view name) const;
   Error failure(int error, std::string_view what, std::string_view name,
                 bool reads_back = false) const;
 

@@ -237,9 +237,8 @@ Result<void> FileStore::sync(OpenFile& target) {
 }
 
 Result<void> FileStore::sync_file(const DiskTask& task, const Breathe& breathe) {
-  const auto found = file(task.name);
-  if (!found) return std::unexpected(found.error());
-  OpenFile& target = **found;
+  COTERIE_TRY(found, file(task.name));
+  OpenFile& target = *found;
   // Written out slice by slice, the final sync has little left to do and urgent work can go in
   // between.
   const uint64_t end = target.dirty_to;
@@ -257,19 +256,18 @@ Result<void> FileStore::sync_file(const DiskTask& task, const Breathe& breathe) 
 }
 
 Result<void> FileStore::read(DiskTask& task) {
-  const auto found = file(task.name, task.reads_back);
-  if (!found) return std::unexpected(found.error());
+  COTERIE_TRY(found, file(task.name, task.reads_back));
   COTERIE_ASSERT(task.buffer.size() == task.size_bytes);
-  (*found)->set_direct(false);
+  found->set_direct(false);
   if (task.reads_back && task.offset == 0) {
     // Its descriptor would still read it.
     if (!calls_.exists_at(directory_, task.name)) return fail(Fault::not_found, "it was removed");
-    calls_.drop_cache((*found)->fd);
+    calls_.drop_cache(found->fd);
   }
   while (task.read_bytes < task.size_bytes) {
     const ssize_t got =
-        calls_.read_at((*found)->fd, task.place + task.read_bytes,
-                       task.size_bytes - task.read_bytes, task.offset + task.read_bytes);
+        calls_.read_at(found->fd, task.place + task.read_bytes, task.size_bytes - task.read_bytes,
+                       task.offset + task.read_bytes);
     if (got < 0)
       return std::unexpected(failure(static_cast<int>(-got), "read", task.name, task.reads_back));
     if (got == 0) return fail(Fault::invalid, fmt::format("read beyond the end of {}", task.name));
@@ -283,10 +281,7 @@ Result<void> FileStore::rename(const DiskTask& task) {
   forget(task.name);
   forget(task.to);
   const int error = calls_.rename_at(directory_, task.name, task.to);
-  if (error == -ENOENT) {
-    return fail(Fault::not_found,
-                fmt::format("there is no file {}/{}", settings_.directory, task.name));
-  }
+  if (error == -ENOENT) return std::unexpected(no_file(task.name));
   if (error < 0) return std::unexpected(failure(-error, "rename", task.name));
   return sync_directory();
 }
@@ -296,10 +291,7 @@ Result<void> FileStore::remove(const DiskTask& task, const Breathe& breathe) {
   OpenFilePtr kept_open = file(task.name).value_or(nullptr);
   forget(task.name);
   const int error = calls_.remove_at(directory_, task.name);
-  if (error == -ENOENT) {
-    return fail(Fault::not_found,
-                fmt::format("there is no file {}/{}", settings_.directory, task.name));
-  }
+  if (error == -ENOENT) return std::unexpected(no_file(task.name));
   if (error < 0) return std::unexpected(failure(-error, "remove", task.name));
   COTERIE_CHECK(sync_directory());  // or it could come back, shorter than it was
   if (kept_open == nullptr) return {};
