@@ -18,6 +18,7 @@
 #include "coterie/server/node/messages/state_summary.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::shard {
 
@@ -138,5 +139,12 @@ class Groups {
   virtual NodeId self() const = 0;
   virtual Now now() const = 0;
 };
+
+// The map that plans must begin with. After a restart Groups::map() may be a copy without the pins.
+// nullptr: this node's replica of the control group has no map yet.
+inline const state::ShardMap* applied_map(const Groups& groups) {
+  const node::Catalog* control = groups.catalog();
+  return control == nullptr ? nullptr : state::shard_map(control->data());
+}
 
 }  // namespace coterie::shard

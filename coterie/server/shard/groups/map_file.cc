@@ -65,10 +65,8 @@ void MapFile::save(ClusterId cluster, const state::ShardMap& map, Instant now) {
   waits_ = false;
   writing_ = true;
   const Payload bytes = encode_map_file({cluster, map});
-  world::Disk& disk = world_.disk();
-  std::vector<store::Step> steps{store::removal(disk, unfinished_map_file)};
-  store::add_new_file(disk, steps, unfinished_map_file, bytes.size(), {bytes});
-  steps.push_back(store::renaming(disk, unfinished_map_file, node::shard_map_file));
+  std::vector<store::Step> steps = store::replacement(world_.disk(), node::shard_map_file,
+                                                      unfinished_map_file, bytes.size(), {bytes});
   const auto done = [this, version = map.version, last = map.last_group](const Result<void>& all) {
     writing_ = false;
     write_at_ = world_.now().monotonic + map_write_interval;

@@ -32,16 +32,11 @@ SlotRepair::~SlotRepair() {
   if (call_ != 0) groups_.cancel(call_);
 }
 
-const state::ShardMap* SlotRepair::control_map() const {
-  const node::Catalog* control = groups_.catalog();
-  return control == nullptr ? nullptr : state::shard_map(control->data());
-}
-
 void SlotRepair::turn(Instant now) {
   if (now >= give_up_at_) give_up();
   if (now < look_at_ || attempt_ || call_ != 0) return;
   look_at_ = now + repair_look_interval;
-  const state::ShardMap* map = control_map();
+  const state::ShardMap* map = applied_map(groups_);
   if (map == nullptr || groups_.leader(state::control_group) != groups_.self() ||
       std::ranges::none_of(map->groups, asks_for_repair)) {
     all_groups_known_at_ = Instant::never();
@@ -105,7 +100,7 @@ void SlotRepair::on_locked(const Attempt::LockResult& result) {
 void SlotRepair::commit(const SlotsByGroup& owned) {
   COTERIE_ASSERT(attempt_ && call_ == 0);
   give_up_at_ = Instant::never();
-  state::ShardMap map = *control_map();
+  state::ShardMap map = *applied_map(groups_);
   bool is_complete = std::ranges::all_of(map.groups, [&](const state::GroupRecord& group) {
     return !may_own_slots(group) || owned.contains(group.id);
   });
@@ -157,7 +152,7 @@ void SlotRepair::report(const RepairPlan& plan) const {
 // A record that has changed meanwhile may ask for a further repair.
 void SlotRepair::mark_repaired(const state::ShardMap& expected, const std::set<GroupId>& repaired) {
   using enum state::GroupRecord::Repair;
-  state::ShardMap next = *control_map();
+  state::ShardMap next = *applied_map(groups_);
   for (state::GroupRecord& group : next.groups) {
     const state::GroupRecord* checked = expected.find(group.id);
     if (checked == nullptr || checked->identity != group.identity || checked->slots != group.slots)
@@ -166,7 +161,7 @@ void SlotRepair::mark_repaired(const state::ShardMap& expected, const std::set<G
     // The control group may only have lost the news that this one was founded.
     if (!may_own_slots(group) && expected.awaits_repair(group.id)) group.repair = heir;
   }
-  if (next == *control_map()) return;
+  if (next == *applied_map(groups_)) return;
   ++next.version;
   call_ = send_operation(groups_, state::control_group, state::SetMap{std::move(next)},
                          [this](const Reply& /*reply*/) {

@@ -43,7 +43,6 @@ class SlotRepair {
     bool operator==(const Circumstances&) const = default;
   };
 
-  const state::ShardMap* control_map() const;
   Circumstances circumstances(const state::ShardMap& map, Instant now);
   void on_locked(const Attempt::LockResult& result);
   void commit(const SlotsByGroup& owned);

@@ -25,11 +25,6 @@ constexpr Duration founding_patience = seconds(120);
 constexpr Duration retired_farewell = seconds(1);
 }  // namespace
 
-const state::ShardMap* applied_map(const Groups& groups) {
-  const node::Catalog* control = groups.catalog();
-  return control == nullptr ? nullptr : state::shard_map(control->data());
-}
-
 Controller::Controller(Groups& groups, Options options)
     : groups_(groups), options_(std::move(options)) {}
 

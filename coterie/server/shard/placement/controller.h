@@ -15,10 +15,6 @@
 
 namespace coterie::shard {
 
-// The map that plans must begin with. After a restart Groups::map() may be a copy without the pins.
-// nullptr: this node's replica of the control group has no map yet.
-const state::ShardMap* applied_map(const Groups& groups);
-
 class Controller {
  public:
   struct Options {
