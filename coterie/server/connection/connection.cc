@@ -23,10 +23,9 @@ namespace coterie::server {
 namespace {
 
 // A request that is too large before AUTH may be fine once the node knows the users.
-std::string parsing_error(const Logins& logins, const std::string& error) {
-  if (logins.users_pending() && error.find("unauthenticated") != error.npos)
-    return logins.users_unknown_error();
-  return "ERR " + error;
+std::string parsing_error(const Logins& logins, const resp::RequestParser& parser) {
+  if (logins.users_pending() && parser.lacks_login()) return logins.users_unknown_error();
+  return "ERR " + parser.error();
 }
 
 // The writes that make up the load may themselves be waiting for a backup to be read.
@@ -234,7 +233,7 @@ void Connection::process() {
     }
     if (found == resp::RequestParser::Outcome::malformed) {
       ++services_.counters().protocol_errors;
-      pipeline_.answer(reply_error(parsing_error(services_.logins(), parser_.error())));
+      pipeline_.answer(reply_error(parsing_error(services_.logins(), parser_)));
       ending_ = true;
       break;
     }

@@ -187,6 +187,7 @@ RequestParser::Outcome RequestParser::next_array() {
                                    limits_.request_bytes_max));
     }
     if (!authenticated_ && count > static_cast<int64_t>(limits_.unauthenticated_elements_max)) {
+      lacks_login_ = true;
       return malformed("unauthenticated multibulk length");
     }
     elements_left_ = count > 0 ? static_cast<uint32_t>(count) : 0;
@@ -215,6 +216,7 @@ RequestParser::Outcome RequestParser::next_element(const char*& at, const char* 
     if (line == Line::too_long) return malformed("too big bulk count string");
     if (line == Line::invalid || size < 0) return malformed("invalid bulk length");
     if (!authenticated_ && size > static_cast<int64_t>(limits_.unauthenticated_bulk_bytes_max)) {
+      lacks_login_ = true;
       return malformed("unauthenticated bulk length");
     }
     if (size > static_cast<int64_t>(limits_.bulk_bytes_max)) {

@@ -65,6 +65,8 @@ class RequestParser {
 
   // "Protocol error: ...", without the code. REQUIRES: next() has returned malformed
   const std::string& error() const { return error_; }
+  // Whether the request is malformed only by the limits for unauthenticated clients.
+  bool lacks_login() const { return lacks_login_; }
   // While false (the default is true) the limits for unauthenticated clients hold. For requests not
   // begun yet.
   void set_authenticated(bool authenticated) { authenticated_ = authenticated; }
@@ -91,6 +93,7 @@ class RequestParser {
 
   RequestLimits limits_;
   bool authenticated_ = true;
+  bool lacks_login_ = false;
   bool borrowed_ = false;  // window_ is the caller's, not buffer_
   bool found_ = false;     // words_ is a request
   std::string error_;      // not empty: malformed, for good
