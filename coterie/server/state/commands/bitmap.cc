@@ -107,10 +107,8 @@ std::optional<BitRange> parse_bit_range(Execution& x, size_t at, uint64_t size_b
   bool bits = false;
   if (x.argc() > at + 2) {
     bits = same_word(x.arg(at + 2), "BIT");
-    if ((!bits && !same_word(x.arg(at + 2), "BYTE")) || x.argc() > at + 3) {
-      x.reply().error(errors::syntax);
-      return std::nullopt;
-    }
+    if ((!bits && !same_word(x.arg(at + 2), "BYTE")) || x.argc() > at + 3)
+      return refuse_with(x, errors::syntax);
   }
   const uint64_t unit = bits ? 1 : 8;
   const Range range = clip_part(*start, *stop, size_bytes * 8 / unit);
@@ -293,10 +291,6 @@ std::optional<std::vector<FieldOperation>> parse_field_operations(Execution& x) 
   using Kind = FieldOperation::Kind;
   std::vector<FieldOperation> operations;
   Overflow overflow = Overflow::wrap;
-  const auto refuse = [&](std::string_view error) -> std::optional<std::vector<FieldOperation>> {
-    x.reply().error(error);
-    return std::nullopt;
-  };
   for (size_t i = 1; i < x.argc();) {
     const size_t left = x.argc() - i - 1;
     FieldOperation operation;
@@ -308,12 +302,12 @@ std::optional<std::vector<FieldOperation>> parse_field_operations(Execution& x) 
       operation.kind = Kind::increment;
     } else if (same_word(x.arg(i), "OVERFLOW") && left >= 1) {
       const auto given = parse_overflow(x.arg(i + 1));
-      if (!given) return refuse("ERR Invalid OVERFLOW type specified");
+      if (!given) return refuse_with(x, "ERR Invalid OVERFLOW type specified");
       overflow = *given;
       i += 2;
       continue;
     } else {
-      return refuse(errors::syntax);
+      return refuse_with(x, errors::syntax);
     }
     operation.overflow = overflow;
     if (!parse_field_type(x, x.arg(i + 1), operation) ||

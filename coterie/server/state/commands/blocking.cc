@@ -15,22 +15,18 @@ namespace {
 // The deadline that an argument means. None: the error has been answered.
 std::optional<int64_t> wait_deadline(Execution& x, size_t i) {
   const Timeout timeout = parse_timeout(x.arg(i));
-  const auto refuse = [&](std::string_view error) -> std::optional<int64_t> {
-    x.reply().error(error);
-    return std::nullopt;
-  };
   switch (timeout.fault) {
     case TimeoutFault::not_a_float:
-      return refuse(errors::timeout_not_a_float);
+      return refuse_with(x, errors::timeout_not_a_float);
     case TimeoutFault::out_of_range:
-      return refuse(errors::timeout_out_of_range);
+      return refuse_with(x, errors::timeout_out_of_range);
     case TimeoutFault::negative:
-      return refuse(errors::timeout_negative);
+      return refuse_with(x, errors::timeout_negative);
     case TimeoutFault::none:
       break;
   }
   if (timeout.ms == 0) return no_deadline;
-  if (timeout.ms > INT64_MAX - x.now_ms()) return refuse(errors::timeout_out_of_range);
+  if (timeout.ms > INT64_MAX - x.now_ms()) return refuse_with(x, errors::timeout_out_of_range);
   return x.now_ms() + timeout.ms;
 }
 
@@ -133,28 +129,24 @@ std::optional<PopEnd> parse_end(std::string_view word, std::string_view first,
 // numkeys key [key ...] LEFT | RIGHT [COUNT count], from an argument on. None: the error has been
 // answered.
 std::optional<Taking> parse_taking(Execution& x, size_t first, ValueType type) {
-  const auto refuse = [&](std::string_view error) -> std::optional<Taking> {
-    x.reply().error(error);
-    return std::nullopt;
-  };
   constexpr std::string_view too_few = "ERR numkeys should be greater than 0";
   constexpr std::string_view too_small = "ERR count should be greater than 0";
   const auto keys = integer_arg(x, first, too_few);
   if (!keys) return std::nullopt;
-  if (*keys < 1) return refuse(too_few);
-  if (static_cast<uint64_t>(*keys) >= x.argc() - first - 1) return refuse(errors::syntax);
+  if (*keys < 1) return refuse_with(x, too_few);
+  if (static_cast<uint64_t>(*keys) >= x.argc() - first - 1) return refuse_with(x, errors::syntax);
   Taking taking{x.args().subspan(first + 1, static_cast<size_t>(*keys)), type, PopEnd::first, 1};
   const size_t end_at = first + 1 + taking.keys.size();
   const bool list = type == ValueType::list;
   const auto end = parse_end(x.arg(end_at), list ? "LEFT" : "MIN", list ? "RIGHT" : "MAX");
-  if (!end) return refuse(errors::syntax);
+  if (!end) return refuse_with(x, errors::syntax);
   taking.end = *end;
   if (x.argc() == end_at + 1) return taking;
   if (x.argc() != end_at + 3 || !same_word(x.arg(end_at + 1), "COUNT"))
-    return refuse(errors::syntax);
+    return refuse_with(x, errors::syntax);
   const auto count = integer_arg(x, end_at + 2, too_small);
   if (!count) return std::nullopt;
-  if (*count < 1) return refuse(too_small);
+  if (*count < 1) return refuse_with(x, too_small);
   taking.count = static_cast<uint64_t>(*count);
   return taking;
 }
@@ -221,8 +213,7 @@ void move_now_or_wait(Execution& x, const Moving& moving, std::optional<int64_t>
 std::optional<Moving> parse_moving(Execution& x) {
   const auto from = parse_end(x.arg(2), "LEFT", "RIGHT"), to = parse_end(x.arg(3), "LEFT", "RIGHT");
   if (from && to) return Moving{*from, *to};
-  x.reply().error(errors::syntax);
-  return std::nullopt;
+  return refuse_with(x, errors::syntax);
 }
 
 void lmove(Execution& x) {

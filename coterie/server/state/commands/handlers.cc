@@ -131,21 +131,17 @@ uint64_t RandomOrder::at(uint64_t i) const {
 std::optional<PickOptions> parse_pick_options(Execution& x, std::string_view with_word) {
   PickOptions options;
   if (x.argc() == 1) return options;
-  const auto refuse = [&](std::string_view error) -> std::optional<PickOptions> {
-    x.reply().error(error);
-    return std::nullopt;
-  };
-  if (with_word.empty() && x.argc() > 2) return refuse(errors::syntax);
+  if (with_word.empty() && x.argc() > 2) return refuse_with(x, errors::syntax);
   options.count = integer_arg(x, 1);
   if (!options.count) return std::nullopt;
   if (*options.count == INT64_MIN) {
-    return refuse(fmt::format("ERR value is out of range, value must between {} and {}", -INT64_MAX,
-                              INT64_MAX));
+    return refuse_with(x, fmt::format("ERR value is out of range, value must between {} and {}",
+                                      -INT64_MAX, INT64_MAX));
   }
   options.with_values = x.argc() == 3 && same_word(x.arg(2), with_word);
-  if (x.argc() > 2 && !options.with_values) return refuse(errors::syntax);
+  if (x.argc() > 2 && !options.with_values) return refuse_with(x, errors::syntax);
   const bool too_many = *options.count > INT64_MAX / 2 || *options.count < -INT64_MAX / 2;
-  if (options.with_values && too_many) return refuse(errors::out_of_range);
+  if (options.with_values && too_many) return refuse_with(x, errors::out_of_range);
   return options;
 }
 
@@ -167,13 +163,10 @@ std::optional<std::span<const std::string_view>> counted_keys_at(Execution& x, s
   constexpr std::string_view too_few = "ERR numkeys should be greater than 0";
   const auto count = integer_arg(x, count_at, too_few);
   if (!count) return std::nullopt;
-  std::string_view error;
-  if (*count < 1) error = too_few;
+  if (*count < 1) return refuse_with(x, too_few);
   if (*count > static_cast<int64_t>(x.argc() - count_at - 1))
-    error = "ERR Number of keys can't be greater than number of args";
-  if (error.empty()) return x.args().subspan(count_at + 1, static_cast<size_t>(*count));
-  x.reply().error(error);
-  return std::nullopt;
+    return refuse_with(x, "ERR Number of keys can't be greater than number of args");
+  return x.args().subspan(count_at + 1, static_cast<size_t>(*count));
 }
 
 void store_result(Execution& x, std::string_view key, Value result, std::string_view event) {
@@ -208,8 +201,7 @@ std::optional<const Record*> find_typed(Execution& execution, std::string_view k
                                         ValueType type) {
   const Record* record = execution.find(key);
   if (record == nullptr || record->value.is(type)) return record;
-  execution.reply().error(errors::wrong_type);
-  return std::nullopt;
+  return refuse_with(execution, errors::wrong_type);
 }
 
 bool refuse_other_type(Execution& execution, const Edit& edit, ValueType type) {
@@ -229,7 +221,11 @@ std::optional<uint64_t> count_to_pop(Execution& x) {
   const auto count = integer_arg(x, 1, errors::must_be_positive);
   if (!count) return std::nullopt;
   if (*count >= 0) return static_cast<uint64_t>(*count);
-  x.reply().error(errors::must_be_positive);
+  return refuse_with(x, errors::must_be_positive);
+}
+
+std::nullopt_t refuse_with(Execution& execution, std::string_view error) {
+  execution.reply().error(error);
   return std::nullopt;
 }
 

@@ -26,6 +26,9 @@ std::optional<int64_t> integer_arg(Execution& execution, size_t i,
 // answered.
 std::optional<uint64_t> count_to_pop(Execution& execution);
 
+// Answers the error, for a function that then returns none.
+std::nullopt_t refuse_with(Execution& execution, std::string_view error);
+
 void reply_wrong_arity(Execution& execution);
 void reply_error(Execution& execution, const Error& error);
 using coterie::reply_error;  // which the other one would hide from all sources of a joined unit

@@ -22,9 +22,8 @@ std::optional<HyperLogLog> open(Execution& x, const Record* record) {
   const bool string = record->value.is(ValueType::string);
   if (string && HyperLogLog::has_header(record->value.string()))
     return HyperLogLog(record->value.string(), sparse_bytes_max);
-  x.reply().error(string ? "WRONGTYPE Key is not a valid HyperLogLog string value."
-                         : errors::wrong_type);
-  return std::nullopt;
+  return refuse_with(
+      x, string ? "WRONGTYPE Key is not a valid HyperLogLog string value." : errors::wrong_type);
 }
 
 // True: the error has been answered.

@@ -80,20 +80,16 @@ struct CopyOptions {
 // None: the error has been answered.
 std::optional<CopyOptions> parse_copy_options(Execution& x) {
   CopyOptions options{false, x.db()};
-  const auto refuse = [&](std::string_view error) -> std::optional<CopyOptions> {
-    x.reply().error(error);
-    return std::nullopt;
-  };
   for (size_t i = 2; i < x.argc(); ++i) {
     if (same_word(x.arg(i), "REPLACE")) {
       options.replace = true;
     } else if (same_word(x.arg(i), "DB") && i + 1 < x.argc()) {
       const auto db = integer_arg(x, ++i);
       if (!db) return std::nullopt;
-      if (*db < 0 || *db >= databases) return refuse("ERR DB index is out of range");
+      if (*db < 0 || *db >= databases) return refuse_with(x, "ERR DB index is out of range");
       options.db = static_cast<uint8_t>(*db);
     } else {
-      return refuse(errors::syntax);
+      return refuse_with(x, errors::syntax);
     }
   }
   return options;

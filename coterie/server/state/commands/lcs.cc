@@ -86,13 +86,11 @@ std::optional<LcsOptions> parse_lcs_options(Execution& x) {
       if (!least) return std::nullopt;
       options.length_least = *least;
     } else {
-      x.reply().error(errors::syntax);
-      return std::nullopt;
+      return refuse_with(x, errors::syntax);
     }
   }
   if (!options.length || !options.places) return options;
-  x.reply().error("ERR If you want both the length and indexes, please just use IDX.");
-  return std::nullopt;
+  return refuse_with(x, "ERR If you want both the length and indexes, please just use IDX.");
 }
 
 void write_matches(std::vector<Match> matches, const LcsOptions& options, ReplyBuilder& reply) {

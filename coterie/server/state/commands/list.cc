@@ -163,21 +163,18 @@ struct PositionOptions {
 // None: the error has been answered.
 std::optional<PositionOptions> parse_position_options(Execution& x) {
   PositionOptions options;
-  const auto refuse = [&](std::string_view error) -> std::optional<PositionOptions> {
-    x.reply().error(error);
-    return std::nullopt;
-  };
   for (size_t i = 2; i < x.argc(); i += 2) {
-    if (i + 1 == x.argc()) return refuse(errors::syntax);
+    if (i + 1 == x.argc()) return refuse_with(x, errors::syntax);
     if (same_word(x.arg(i), "RANK")) {
       const auto rank = integer_arg(x, i + 1);
       if (!rank) return std::nullopt;
       if (*rank == INT64_MIN) {
-        return refuse(fmt::format("ERR value is out of range, value must between {} and {}",
-                                  -INT64_MAX, INT64_MAX));
+        return refuse_with(x, fmt::format("ERR value is out of range, value must between {} and {}",
+                                          -INT64_MAX, INT64_MAX));
       }
       if (*rank == 0) {
-        return refuse(
+        return refuse_with(
+            x,
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... "
             "or use negative to start from the end of the list");
       }
@@ -185,12 +182,12 @@ std::optional<PositionOptions> parse_position_options(Execution& x) {
       continue;
     }
     const bool count = same_word(x.arg(i), "COUNT");
-    if (!count && !same_word(x.arg(i), "MAXLEN")) return refuse(errors::syntax);
+    if (!count && !same_word(x.arg(i), "MAXLEN")) return refuse_with(x, errors::syntax);
     const std::string_view complaint =
         count ? "ERR COUNT can't be negative" : "ERR MAXLEN can't be negative";
     const auto number = integer_arg(x, i + 1, complaint);
     if (!number) return std::nullopt;
-    if (*number < 0) return refuse(complaint);
+    if (*number < 0) return refuse_with(x, complaint);
     if (count) options.count = static_cast<uint64_t>(*number);
     if (!count) options.looked_at_max = static_cast<uint64_t>(*number);
   }

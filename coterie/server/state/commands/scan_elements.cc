@@ -20,20 +20,16 @@ uint64_t ScanOptions::count_among(uint64_t all) const {
 std::optional<ScanOptions> parse_scan_options(Execution& x, size_t first,
                                               std::string_view names_only) {
   ScanOptions options;
-  const auto refuse = [&]() -> std::optional<ScanOptions> {
-    x.reply().error(errors::syntax);
-    return std::nullopt;
-  };
   for (size_t i = first; i < x.argc(); ++i) {
     if (!names_only.empty() && same_word(x.arg(i), names_only)) {
       options.no_values = true;
       continue;
     }
-    if (i + 1 == x.argc()) return refuse();
+    if (i + 1 == x.argc()) return refuse_with(x, errors::syntax);
     if (same_word(x.arg(i), "COUNT")) {
       const auto count = integer_arg(x, ++i);
       if (!count) return std::nullopt;
-      if (*count < 1) return refuse();
+      if (*count < 1) return refuse_with(x, errors::syntax);
       options.count = static_cast<uint64_t>(*count);
       if (x.predates(Old::whole_scans)) options.count = std::min(options.count, scan_count_max);
     } else if (same_word(x.arg(i), "MATCH")) {
@@ -41,7 +37,7 @@ std::optional<ScanOptions> parse_scan_options(Execution& x, size_t first,
     } else if (first == 1 && same_word(x.arg(i), "TYPE")) {
       options.type = x.arg(++i);
     } else {
-      return refuse();
+      return refuse_with(x, errors::syntax);
     }
   }
   return options;

@@ -45,19 +45,14 @@ std::optional<AddOptions> parse_add_options(Execution& x) {
     }
   }
   const size_t rest = x.argc() - options.first_pair;
-  std::string_view error;
-  if (rest == 0 || rest % 2 != 0) {
-    error = errors::syntax;
-  } else if (options.absent && options.present) {
-    error = "ERR XX and NX options at the same time are not compatible";
-  } else if (options.greater + options.less + options.absent > 1) {
-    error = "ERR GT, LT, and/or NX options at the same time are not compatible";
-  } else if (options.increment && rest > 2) {
-    error = "ERR INCR option supports a single increment-element pair";
-  }
-  if (error.empty()) return options;
-  x.reply().error(error);
-  return std::nullopt;
+  if (rest == 0 || rest % 2 != 0) return refuse_with(x, errors::syntax);
+  if (options.absent && options.present)
+    return refuse_with(x, "ERR XX and NX options at the same time are not compatible");
+  if (options.greater + options.less + options.absent > 1)
+    return refuse_with(x, "ERR GT, LT, and/or NX options at the same time are not compatible");
+  if (options.increment && rest > 2)
+    return refuse_with(x, "ERR INCR option supports a single increment-element pair");
+  return options;
 }
 
 bool allowed(const AddOptions& options, std::optional<double> old, double score) {

@@ -41,37 +41,20 @@ struct Query {
 std::optional<size_t> parse_sources(Execution& x, size_t count_at, Query& query) {
   const auto count = integer_arg(x, count_at);
   if (!count) return std::nullopt;
-  const auto refuse = [&](std::string_view error) -> std::optional<size_t> {
-    x.reply().error(error);
-    return std::nullopt;
-  };
   if (*count < 1) {
-    return refuse(
-        fmt::format("ERR at least 1 input key is needed for '{}' command", x.command().name));
+    return refuse_with(
+        x, fmt::format("ERR at least 1 input key is needed for '{}' command", x.command().name));
   }
   const size_t first = count_at + 1;
-  if (static_cast<uint64_t>(*count) > x.argc() - first) return refuse(errors::syntax);
+  if (static_cast<uint64_t>(*count) > x.argc() - first) return refuse_with(x, errors::syntax);
   for (size_t i = first; i < first + static_cast<size_t>(*count); ++i) {
     const Record* record = x.find(x.arg(i));
     if (record != nullptr && !record->value.is(ValueType::sorted_set) &&
         !record->value.is(ValueType::set))
-      return refuse(errors::wrong_type);
+      return refuse_with(x, errors::wrong_type);
     query.sources.push_back({record == nullptr ? nullptr : &record->value, 1});
   }
   return first + static_cast<size_t>(*count);
-}
-
-// The weights behind an argument. False: the error has been answered.
-bool parse_weights(Execution& x, size_t first, Query& query) {
-  for (size_t i = 0; i < query.sources.size(); ++i) {
-    const auto weight = parse_double(x.arg(first + i));
-    if (!weight) {
-      x.reply().error("ERR weight value is not a float");
-      return false;
-    }
-    query.sources[i].weight = *weight;
-  }
-  return true;
 }
 
 std::optional<Aggregate> parse_aggregate(std::string_view word) {
@@ -92,8 +75,11 @@ bool parse_options(Execution& x, size_t first, Query& query) {
   for (size_t i = first; i < x.argc(); ++i) {
     const size_t left = x.argc() - i;
     if (weighs && left > query.sources.size() && same_word(x.arg(i), "WEIGHTS")) {
-      if (!parse_weights(x, i + 1, query)) return false;
-      i += query.sources.size();
+      for (auto& source : query.sources) {
+        const auto weight = parse_double(x.arg(++i));
+        if (!weight) return refuse("ERR weight value is not a float");
+        source.weight = *weight;
+      }
     } else if (weighs && left >= 2 && same_word(x.arg(i), "AGGREGATE")) {
       const auto aggregate = parse_aggregate(x.arg(++i));
       if (!aggregate) return refuse(errors::syntax);

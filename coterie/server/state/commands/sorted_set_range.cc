@@ -109,10 +109,6 @@ struct RangeBounds {
 std::optional<RangeBounds> parse_bounds(Execution& x, RangeBy by, size_t least, size_t greatest) {
   RangeBounds bounds;
   bounds.by = by;
-  const auto refuse = [&](std::string_view error) -> std::optional<RangeBounds> {
-    x.reply().error(error);
-    return std::nullopt;
-  };
   if (by == RangeBy::rank) {
     const auto start = integer_arg(x, least);
     if (!start) return std::nullopt;
@@ -121,11 +117,11 @@ std::optional<RangeBounds> parse_bounds(Execution& x, RangeBy by, size_t least, 
     bounds.start = *start, bounds.stop = *stop;
   } else if (by == RangeBy::score) {
     const auto from = parse_score_bound(x.arg(least)), to = parse_score_bound(x.arg(greatest));
-    if (!from || !to) return refuse("ERR min or max is not a float");
+    if (!from || !to) return refuse_with(x, "ERR min or max is not a float");
     bounds.least_score = *from, bounds.greatest_score = *to;
   } else {
     const auto from = parse_member_bound(x.arg(least)), to = parse_member_bound(x.arg(greatest));
-    if (!from || !to) return refuse("ERR min or max not valid string range item");
+    if (!from || !to) return refuse_with(x, "ERR min or max not valid string range item");
     bounds.least_member = *from, bounds.greatest_member = *to;
   }
   return bounds;

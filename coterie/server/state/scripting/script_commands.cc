@@ -28,11 +28,9 @@ std::optional<script::Invocation> invocation_of(Execution& x, std::string_view c
   const auto keys = integer_arg(x, 1, complaint);
   if (!keys) return std::nullopt;
   const auto rest = x.args().subspan(2);
-  if (*keys < 0 || *keys > std::ssize(rest)) {
-    x.reply().error(*keys < 0 ? "ERR Number of keys can't be negative"
-                              : "ERR Number of keys can't be greater than number of args");
-    return std::nullopt;
-  }
+  if (*keys < 0) return refuse_with(x, "ERR Number of keys can't be negative");
+  if (*keys > std::ssize(rest))
+    return refuse_with(x, "ERR Number of keys can't be greater than number of args");
   script::Invocation invocation;
   invocation.keys = rest.first(static_cast<size_t>(*keys));
   invocation.arguments = rest.subspan(invocation.keys.size());
