@@ -121,7 +121,7 @@ class ThinnedState : public testing::TestWithParam<ThinnedShape> {
     std::vector<std::string> words(1);
     for (const char c : commands + ';') {
       if (c == ';') {
-        const std::string reply = log_.run(session_, std::exchange(words, {}));
+        const std::string reply = log_.run(std::exchange(words, {}));
         ASSERT_FALSE(reply.starts_with('-')) << reply;
       }
       if (c == ';' || c == ' ') {
@@ -132,8 +132,7 @@ class ThinnedState : public testing::TestWithParam<ThinnedShape> {
     }
   }
 
-  LogDriver log_;
-  SessionId session_ = log_.open(1);
+  SessionDriver log_;
 };
 
 TEST_P(ThinnedState, MovesWholeUnlessItIsFrozen) {
@@ -145,8 +144,8 @@ TEST_P(ThinnedState, MovesWholeUnlessItIsFrozen) {
   State frozen = state;
   EXPECT_EQ(pass_in_short_steps(state), 0u);
   frozen = State();
-  LogDriver one_key;  // for the directory and the page of slots, which the estimate leaves out
-  one_key.run(one_key.open(1), {"set", "k", "v"});
+  SessionDriver one_key;  // for the directory and the page of slots, which the estimate leaves out
+  one_key.run({"set", "k", "v"});
   const uint64_t fixed = data.keyspace.records() > 0 ? pass_in_short_steps(one_key.state) : 0;
   const double moved = static_cast<double>(pass_in_short_steps(state) - fixed);
   EXPECT_NEAR(moved / static_cast<double>(estimate), 1, 0.25);

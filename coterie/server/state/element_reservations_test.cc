@@ -29,6 +29,12 @@ class OffersTest : public ::testing::Test {
     return outcome && outcome->view() == reservation_notice;
   }
   void let_offers_lapse() { log.stamp(log.now_ms + reservation_holds_ms); }
+  void set_time_back(int64_t present_ms) {
+    log.run(producer, {"#" + std::to_string(ask_time_reset_number)});
+    log.now_ms = present_ms;
+    log.apply_as_leader({"#" + std::to_string(reset_time_number), "1"});
+    ASSERT_EQ(log.state.now_ms(), present_ms);
+  }
 
   LogDriver log;
   const SessionId a = log.open(1), b = log.open(2), producer = log.open(3);
@@ -81,8 +87,7 @@ TEST_F(OffersTest, AConsumerClaimsIdleEntriesOnlyWhenItsNodeAccepts) {
   log.run(producer, {"XREADGROUP", "GROUP", "g", "first", "STREAMS", "s", ">"});
   log.run(a,
           {"XREADGROUP", "GROUP", "g", "next", "CLAIM", "100", "BLOCK", "0", "STREAMS", "s", ">"});
-  Random random(1);
-  log.state = *load(snapshot_of(log.state, random), random);  // without the index of deliveries
+  log.reload();  // without the index of deliveries
   log.stamp(log.now_ms + 100);
   EXPECT_TRUE(is_offered(a, 1));
   EXPECT_THAT(log.run(producer, {"XPENDING", "s", "g"}), HasSubstr("first"));
@@ -95,13 +100,12 @@ TEST_F(OffersTest, AGroupFromASnapshotKeepsTheIndexThatAnOfferBuilds) {
   log.run(producer, {"XADD", "s", "*", "f", "pending"});
   log.run(producer, {"XREADGROUP", "GROUP", "g", "first", "STREAMS", "s", ">"});
   log.run(a, {"XREADGROUP", "GROUP", "g", "c", "CLAIM", "100", "BLOCK", "0", "STREAMS", "s", ">"});
-  Random random(1);
-  log.state = *load(snapshot_of(log.state, random), random);
+  log.reload();
   log.stamp(log.now_ms + 100);
   ASSERT_TRUE(is_offered(a, 1));
   const Record* record = log.state.data().keyspace.find(0, KeyPlace("s"), log.now_ms);
   EXPECT_EQ(record->value.stream().get().groups.find("g")->by_delivery().size(), 1U);
-  EXPECT_EQ(load(snapshot_of(log.state, random), random)->digest(), log.state.digest());
+  EXPECT_EQ(log.reloaded().digest(), log.state.digest());
 }
 
 TEST_F(OffersTest, APushThroughTheSameNodeNeedsNone) {
@@ -179,10 +183,7 @@ TEST_F(OffersTest, AreInSnapshotsAndDigests) {
   log.run(b, {"BLPOP", "k", "0"});
   log.run(producer, {"RPUSH", "k", "job"});
   let_offers_lapse();
-  Random random(1);
-  const uint64_t digest = log.state.digest();
-  log.state = *load(snapshot_of(log.state, random), random);
-  EXPECT_EQ(log.state.digest(), digest);
+  log.reload();
   EXPECT_TRUE(is_offered(a, 1) && is_offered(b, 1));
   EXPECT_EQ(log.state.next_deadline_ms(), log.now_ms + reservation_holds_ms);
   EXPECT_EQ(log.run(producer, {"BLPOP", "k", "0"}), "");
@@ -194,10 +195,7 @@ TEST_F(OffersTest, StillLapseAfterLogTimeIsSetBack) {
   log.run(a, {"BLPOP", "k", "0"});
   log.run(b, {"BLPOP", "k", "0"});
   log.run(producer, {"RPUSH", "k", "job"});
-  log.run(producer, {"#" + std::to_string(ask_time_reset_number)});
-  log.now_ms = present_ms;
-  log.apply(block_of({}, {encoded({"#" + std::to_string(reset_time_number), "1"})}));
-  ASSERT_EQ(log.state.now_ms(), present_ms);
+  set_time_back(present_ms);
   let_offers_lapse();
   EXPECT_THAT(accept(b, 1), HasSubstr("job"));
 }
@@ -209,10 +207,7 @@ TEST_F(OffersTest, GoToAClaimingConsumerInItsTurnAfterLogTimeIsSetBack) {
   log.run(a,
           {"XREADGROUP", "GROUP", "g", "a", "BLOCK", "9000", "CLAIM", "5000", "STREAMS", "s", ">"});
   log.run(b, {"XREADGROUP", "GROUP", "g", "b", "BLOCK", "9000", "STREAMS", "s", ">"});
-  log.run(producer, {"#" + std::to_string(ask_time_reset_number)});
-  log.now_ms = present_ms;
-  log.apply(block_of({}, {encoded({"#" + std::to_string(reset_time_number), "1"})}));
-  ASSERT_EQ(log.state.now_ms(), present_ms);
+  set_time_back(present_ms);
   log.run(producer, {"XADD", "s", "1", "f", "v"});
   EXPECT_TRUE(is_offered(a, 1));
   EXPECT_FALSE(is_offered(b, 1));

@@ -18,7 +18,7 @@ class Eviction : public testing::Test {
     log.acknowledge_all = true;
     log.state.report_to(&activity);
   }
-  std::string run(const LogDriver::Words& words) { return log.run(session, words); }
+  std::string run(const LogDriver::Words& words) { return log.run(words); }
   // The command for the keys PREFIX0, PREFIX1 ...; how many answers were 1.
   int each(const std::string& command, const std::string& prefix, int keys,
            const LogDriver::Words& more = {}) {
@@ -43,8 +43,7 @@ class Eviction : public testing::Test {
   }
 
   Activity activity;
-  LogDriver log;
-  SessionId session = log.open(1);
+  SessionDriver log;
   Evictor evictor{1};
 };
 
@@ -80,7 +79,7 @@ TEST_F(Eviction, WithNothingToEvictOnlyWhatNeedsMemoryIsRefused) {
   limit_to(5'000);
   EXPECT_THAT(run({"set", "k", "v"}), StartsWith("-OOM command not allowed"));
   EXPECT_THAT(run({"once", "c", "2", "fence", "r", "1", "incr", "k"}), StartsWith("-OOM"));
-  EXPECT_THAT(run({"#5", encode_guards({}), encoded({"del", "large"}) + encoded({"incr", "k"})}),
+  EXPECT_THAT(log.exec({{"del", "large"}, {"incr", "k"}}),
               StartsWith("-EXECABORT Transaction discarded because of: OOM"));
   EXPECT_EQ(run({"once", "c", "1", "set", "large", std::string(10'000, 'x')}), "+OK\r\n");
   EXPECT_EQ(run({"strlen", "large"}), ":10000\r\n");

@@ -24,20 +24,14 @@ class FeatureLevel : public testing::Test {
     return static_cast<uint64_t>(std::stoll(std::string(reply.view().substr(5))));
   }
   std::string incr_if_unchanged(const std::string& key, uint64_t seen) {
-    return log.run_encoded(
-        session, encoded({"#5", encode_guards({{0, key, seen}}), encoded({"incr", "n"})}));
+    return log.run(words_of_exec({{"incr", "n"}}, {{0, key, seen}}));
   }
   void come_and_go(const std::string& key) {
-    log.run(session, {"set", key, "5"});
-    log.run(session, {"del", key});
+    log.run({"set", key, "5"});
+    log.run({"del", key});
   }
 
-  LogDriver log = [] {
-    LogDriver old;
-    old.feature_level = 1;
-    return old;
-  }();
-  SessionId session = log.open(1);
+  SessionDriver log{1};
 };
 
 TEST_F(FeatureLevel, OneDoesNotKnowWhatCameAndWent) {
@@ -64,15 +58,15 @@ TEST_F(FeatureLevel, StaysWhenAnEntryOfALowerOneFollows) {
 }
 
 TEST_F(FeatureLevel, OneAnswersWithItsOwnCursorsAndItsOwnRandomKey) {
-  for (int i = 0; i < 100; ++i) log.run(session, {"set", std::to_string(i), "v"});
-  EXPECT_EQ(log.run(session, {"scan", "0", "COUNT", "3"}),
+  for (int i = 0; i < 100; ++i) log.run({"set", std::to_string(i), "v"});
+  EXPECT_EQ(log.run({"scan", "0", "COUNT", "3"}),
             "*2\r\n$18\r\n144115188075855872\r\n*3\r\n$2\r\n14\r\n$2\r\n10\r\n$2\r\n18\r\n");
-  EXPECT_EQ(log.run(session, {"randomkey"}), log.run(session, {"randomkey"}));
+  EXPECT_EQ(log.run({"randomkey"}), log.run({"randomkey"}));
   log.feature_level = 2;
-  const ReplyValue scanned = ReplyValue::parse(log.run(session, {"scan", "0", "COUNT", "3"}));
+  const ReplyValue scanned = ReplyValue::parse(log.run({"scan", "0", "COUNT", "3"}));
   EXPECT_LT(std::stoull(scanned.elements.at(0).text), uint64_t{1} << 53);
   std::set<std::string> picked;
-  for (int i = 0; i < 20; ++i) picked.insert(log.run(session, {"randomkey"}));
+  for (int i = 0; i < 20; ++i) picked.insert(log.run({"randomkey"}));
   EXPECT_GT(picked.size(), 10u);
 }
 

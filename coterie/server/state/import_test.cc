@@ -13,7 +13,7 @@ class Imports : public ::testing::Test {
  protected:
   using Words = LogDriver::Words;
 
-  std::string ask(const Words& words) { return log.run(session, words); }
+  std::string ask(const Words& words) { return log.run(words); }
   std::string control(Words words) {
     words.insert(words.begin(), "#" + std::to_string(import_number));
     return ask(words);
@@ -43,8 +43,7 @@ class Imports : public ::testing::Test {
   }
 
   const std::string none_failed = "*2\r\n:0\r\n$0\r\n\r\n";
-  LogDriver log;
-  SessionId session = log.open(1);
+  SessionDriver log;
 };
 
 TEST_F(Imports, ExpiredKeysAndFieldsAreHiddenFromClientsButKeptForTheSource) {
@@ -94,8 +93,7 @@ TEST_F(Imports, OneThatIsAloneBarsWritersUntilItEndsAndDoesNotLapse) {
                              Words{"EVAL", "return redis.call('LPOP', 'jobs')", "0"}})
     EXPECT_NE(ask(write).find("READONLY an import"), std::string::npos) << write[0];
   EXPECT_EQ(ask({"FT.CREATE", "i", "SCHEMA", "f", "TAG"}), "+OK\r\n");
-  Random random(1);
-  EXPECT_EQ(load(snapshot_of(log.state, random), random).value().digest(), log.state.digest());
+  EXPECT_EQ(log.reloaded().digest(), log.state.digest());
   control({"END"});
   EXPECT_EQ(ask({"LPOP", "jobs"}), bulk("a"));
 }
@@ -109,8 +107,7 @@ TEST_F(Imports, WritesOfOthersAndFailedCommandsAreRemembered) {
             "*2\r\n:3\r\n" + bulk("INCR k: ERR value is not an integer or out of range"));
   EXPECT_EQ(ask({"GET", "l"}), bulk("1"));
   EXPECT_TRUE(record().shared);
-  Random random(1);
-  EXPECT_EQ(load(snapshot_of(log.state, random), random).value().digest(), log.state.digest());
+  EXPECT_EQ(log.reloaded().digest(), log.state.digest());
   step({{"FLUSHALL"}});
   EXPECT_FALSE(record().shared);
 }

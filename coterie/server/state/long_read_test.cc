@@ -18,20 +18,19 @@ using Words = std::vector<std::string>;
 class LongReadTest : public testing::Test {
  protected:
   LongReadTest() {
-    session = log.open(1);
     log.acknowledge_all = true;
     fill("rpush", "list", 25'000, 1);
     fill("sadd", "set", 25'000, 1);
     fill("hset", "hash", 25'000, 2);
-    log.run(session, {"zunionstore", "scores", "1", "set"});
-    for (int i = 0; i < 12'000; ++i) log.run(session, {"set", "key" + std::to_string(i), "v"});
-    log.run(session, {"set", "mortal", "v", "PX", "1"});
+    log.run({"zunionstore", "scores", "1", "set"});
+    for (int i = 0; i < 12'000; ++i) log.run({"set", "key" + std::to_string(i), "v"});
+    log.run({"set", "mortal", "v", "PX", "1"});
     log.stamp(log.now_ms + 1);
   }
   void fill(const std::string& command, const std::string& key, int elements, int words) {
     Words all{command, key};
     for (int i = 0; i < elements * words; ++i) all.push_back("element" + std::to_string(i));
-    log.run(session, all);
+    log.run(all);
   }
   bool is_long(const Words& words) {
     const std::vector<std::string_view> args(words.begin() + 1, words.end());
@@ -42,7 +41,7 @@ class LongReadTest : public testing::Test {
     const std::vector<std::string_view> args(words.begin() + 1, words.end());
     LongRead read(log.state, *find_command(words[0]), 0, args);
     for (int count = 1;; ++count) {
-      if (count == 2) log.run(session, {"flushall"});
+      if (count == 2) log.run({"flushall"});
       if (auto reply = read.advance(1'000)) {
         if (slices != nullptr) *slices = count;
         return reply->text();
@@ -54,12 +53,11 @@ class LongReadTest : public testing::Test {
     return log.state.read(*find_command(words[0]), 0, args).text();
   }
 
-  LogDriver log;
-  SessionId session;
+  SessionDriver log;
 };
 
 TEST_F(LongReadTest, MgetOfLargeStringsGoesInSlices) {
-  log.run(session, {"set", "large", std::string(2 << 20, 'x')});
+  log.run({"set", "large", std::string(2 << 20, 'x')});
   Words repeated(601, "key1");  // more often than a record counts references
   repeated[0] = "mget";
   EXPECT_EQ(std::ranges::count(read(repeated), 'v'), 600);
@@ -82,14 +80,14 @@ TEST_F(LongReadTest, LongStringsAreCopiedInSlices) {
                                                {"zrange", "a", "0", "-1", "withscores"},
                                                {"xrange", "a", "-", "+"},
                                                {"xread", "streams", "a", "0"}}) {
-    log.run(session, {"flushall"});
+    log.run({"flushall"});
     for (const char letter : {'a', 'b'}) {
       const std::string name(1, letter);
       const std::map<char, Words> writes{
           {'m', {"set", name, text(letter)}},       {'l', {"rpush", "a", text(letter)}},
           {'h', {"hset", "a", name, text(letter)}}, {'s', {"sadd", "a", text(letter)}},
           {'z', {"zadd", "a", "1", text(letter)}},  {'x', {"xadd", "a", "*", name, text(letter)}}};
-      log.run(session, writes.at(words[0][0]));
+      log.run(writes.at(words[0][0]));
     }
     ASSERT_TRUE(is_long(words)) << words[0];
     const std::string expected = read(words);
@@ -100,7 +98,7 @@ TEST_F(LongReadTest, LongStringsAreCopiedInSlices) {
 }
 
 TEST_F(LongReadTest, GivesTheSameBytesAsAReadOfTheMoment) {
-  const LogDriver before = log;
+  const SessionDriver before = log;
   for (const Words& words : std::vector<Words>{{"keys", "*"},
                                                {"keys", "key1*9"},
                                                {"keys", "nothing"},
@@ -139,7 +137,7 @@ TEST_F(LongReadTest, ShortOnesAreNotLongAndWorkAllTheSame) {
 }
 
 TEST_F(LongReadTest, ManyBytesMakeItLongToo) {
-  for (int i = 0; i < 10; ++i) log.run(session, {"rpush", "heavy", std::string(1'000'000, 'x')});
+  for (int i = 0; i < 10; ++i) log.run({"rpush", "heavy", std::string(1'000'000, 'x')});
   EXPECT_TRUE(is_long({"lrange", "heavy", "0", "-1"}));
   EXPECT_FALSE(is_long({"lrange", "heavy", "0", "0"}));
   const std::string whole = read({"lrange", "heavy", "0", "-1"});

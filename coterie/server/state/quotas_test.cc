@@ -17,15 +17,10 @@ class MemoryQuotas : public ::testing::Test {
  protected:
   using Words = LogDriver::Words;
 
-  std::string run(const Words& words, uint8_t db = 0) { return log.run(session, words, db); }
+  std::string run(const Words& words, uint8_t db = 0) { return log.run(words, db); }
   std::string set_quota(Words words) {
     words.insert(words.begin(), {"#15", "setquota"});
     return run(words);
-  }
-  std::string exec(const std::vector<Words>& commands) {
-    std::string all;
-    for (const Words& words : commands) all += encoded(words);
-    return run({"#5", encode_guards({}), all});
   }
   // The quota `t` is then exceeded by the key t:full.
   void fill() {
@@ -42,14 +37,11 @@ class MemoryQuotas : public ::testing::Test {
   }
   uint64_t used() const { return used_bytes(log.state.data(), log.state.data().quotas->all.at(0)); }
 
-  LogDriver log;
-  SessionId session = log.open(1);
+  SessionDriver log;
 };
 
 TEST_F(MemoryQuotas, RefuseToMakeASketchDenseFromLevel11On) {
-  log = LogDriver();
-  log.feature_level = 10;
-  session = log.open(1);
+  log = SessionDriver(10);
   for (const char* key : {"t:early", "t:late"}) run({"PFADD", key, "a"});
   fill();
   EXPECT_EQ(run({"PFDEBUG", "TODENSE", "t:early"}), ":1\r\n");
@@ -63,8 +55,7 @@ TEST_F(MemoryQuotas, RefuseEveryWayInAndNothingElse) {
   run({"RPUSH", "list", "1", "2"});
   run({"SADD", "set", "m"});
   run({"GEOADD", "places", "1", "1", "m"});
-  const std::string dump = run({"DUMP", "set"});
-  const std::string payload = dump.substr(dump.find('\n') + 1, std::stoul(dump.substr(1)));
+  const std::string payload = log.reply_to({"DUMP", "set"}).text;
   fill();
   for (const Words& words : std::vector<Words>{
            {"SET", "t:k", "v"},
@@ -123,22 +114,22 @@ TEST_F(MemoryQuotas, LetATransactionOrScriptFinishWithinTheAllowance) {
   EXPECT_TRUE(is_refused({"EVAL", script, "0", "3", value}));
   EXPECT_EQ(used(), 0u);
   std::vector<Words> sets = {{"SET", "t:1", value}, {"SET", "t:2", value}, {"SET", "t:3", value}};
-  EXPECT_TRUE(exec(sets).starts_with("*3\r\n+OK\r\n+OK\r\n-OOM "));
-  EXPECT_TRUE(exec({{"SET", "other", "v"}, {"INCR", "t:n"}}).starts_with("-EXECABORT"));
+  EXPECT_TRUE(log.exec(sets).starts_with("*3\r\n+OK\r\n+OK\r\n-OOM "));
+  EXPECT_TRUE(log.exec({{"SET", "other", "v"}, {"INCR", "t:n"}}).starts_with("-EXECABORT"));
   EXPECT_EQ(run({"EXISTS", "other"}), ":0\r\n");
   run({"FLUSHALL"});
   sets.insert(sets.begin(), Words{"ONERROR", "ROLLBACK"});
-  EXPECT_TRUE(exec(sets).starts_with("-EXECABORT"));
+  EXPECT_TRUE(log.exec(sets).starts_with("-EXECABORT"));
   EXPECT_EQ(used(), 0u);
   EXPECT_FALSE(run({"EVAL", script, "0", "2", value}).starts_with('-'));
 }
 
 TEST_F(MemoryQuotas, LeaveTheElementWhereItIsIfAWaiterHasNoRoom) {
   ASSERT_EQ(run({"BLMOVE", "jobs", "t:mine", "LEFT", "LEFT", "0"}), "");
-  const uint64_t waiting = log.last(session);
+  const uint64_t waiting = log.last(log.session);
   fill();
   run({"RPUSH", "jobs", "j"});
-  EXPECT_TRUE(log.reply_of(session, waiting).starts_with("-OOM "));
+  EXPECT_TRUE(log.reply_of(log.session, waiting).starts_with("-OOM "));
   EXPECT_EQ(run({"LLEN", "jobs"}), ":1\r\n");
 }
 
@@ -200,10 +191,8 @@ TEST_F(MemoryQuotas, AreInTheDigestsThatReplicasCompare) {
 }
 
 TEST(MemoryQuotasAtLevel5, AreUnknown) {
-  LogDriver log;
-  log.feature_level = 5;
-  const SessionId session = log.open(1);
-  EXPECT_EQ(log.run(session, {"#15", "setquota", "t", "1", "DB", "0"}),
+  SessionDriver log(5);
+  EXPECT_EQ(log.run({"#15", "setquota", "t", "1", "DB", "0"}),
             "-ERR unknown command number 15\r\n");
 }
 

@@ -9,10 +9,9 @@ namespace coterie::state {
 namespace {
 
 TEST(RewriteBudget, CountsAHyperLogLogThatAReadMayChange) {
-  LogDriver log;
-  const SessionId session = log.open(1);
-  log.run(session, {"PFADD", "h", "a"});
-  log.run(session, {"PFDEBUG", "TODENSE", "h"});
+  SessionDriver log;
+  log.run({"PFADD", "h", "a"});
+  log.run({"PFDEBUG", "TODENSE", "h"});
   const auto is_admitted = [&](const LogDriver::Words& words) {
     const std::string request = encoded(words);
     return RewriteBudget(1'000).admits(log.state.data(), CommandView::trusted(request));

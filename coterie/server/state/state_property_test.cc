@@ -159,8 +159,7 @@ TEST(Apply, RandomBytesAreTheSameOnEveryReplica) {
 // Whatever arguments a command of the table is given, in the log it is answered and nothing breaks.
 TEST(Apply, EveryCommandTakesAnyArguments) {
   Random random(79);
-  LogDriver log;
-  const SessionId session = log.open(1);
+  SessionDriver log;
   const std::vector<std::string> words = {"",
                                           "0",
                                           "-1",
@@ -190,7 +189,7 @@ TEST(Apply, EveryCommandTakesAnyArguments) {
     std::vector<std::string> command{"#" + std::to_string(definition.number)};
     for (uint64_t count = random.below(7); count > 0; --count)
       command.push_back(words[random.below(words.size())]);
-    const std::string reply = log.run(session, command, static_cast<uint8_t>(random.below(2)));
+    const std::string reply = log.run(command, static_cast<uint8_t>(random.below(2)));
     ASSERT_TRUE(!reply.empty() || definition.kind == CommandClass::blocking) << definition.name;
     if (step % 100 == 0) log.stamp(log.now_ms + 500);
   }

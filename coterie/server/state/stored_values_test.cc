@@ -49,7 +49,7 @@ class StoredState : public ::testing::Test {
     while (pass.step(state.store_values_in(values_), 2'000) == ValueSweep::Outcome::goes_on)
       continue;
   }
-  std::string run(const LogDriver::Words& words) { return log_.run(session_, words); }
+  std::string run(const LogDriver::Words& words) { return log_.run(words); }
   void limit_memory(uint64_t ceiling) {
     log_.acknowledge_all = true;
     log_.apply(block_of({}, {encoded({"#12", std::to_string(ceiling)}), encoded({"#1900", "1"})}));
@@ -60,7 +60,6 @@ class StoredState : public ::testing::Test {
     while (const auto piece = source.next(700)) EXPECT_TRUE(loader.feed(piece->view()));
     return loader.finish().value_or(State());
   }
-  std::string exec(const std::string& commands) { return run({"#5", encode_guards({}), commands}); }
   uint64_t unstored_bytes() const { return log_.state.data().keyspace.footprint().unstored; }
   void store_with_small_limits() {
     sweep(log_.state);
@@ -82,8 +81,7 @@ class StoredState : public ::testing::Test {
 
   StorageInMap storage_;
   std::shared_ptr<StoredValues> values_ = std::make_shared<StoredValues>(&storage_);
-  LogDriver log_;
-  SessionId session_ = log_.open(1);
+  SessionDriver log_;
 };
 
 TEST_F(StoredState, RandomLogsGiveTheSameRepliesAndDigests) {
@@ -232,14 +230,14 @@ TEST_F(StoredState, TrimmingPassesOverTheBacklog) {
 TEST_F(StoredState, EarlierValuesWaitForTheirFeedOnTheDisk) {
   fill_hashes();
   run({"feed", "create", "changes", "PREFIX", "h", "WHOLE", "10"});
-  LogDriver plain = log_;
+  SessionDriver plain = log_;
   store_with_small_limits();
-  std::string commands;
-  for (int i = 0; i < 200; ++i) commands += encoded({"hdel", "h" + std::to_string(i), "body"});
-  exec(commands);
+  std::vector<LogDriver::Words> commands;
+  for (int i = 0; i < 200; ++i) commands.push_back({"hdel", "h" + std::to_string(i), "body"});
+  log_.exec(commands);
   EXPECT_GT(storage_.reads, 380u) << "once for the command, and once for the feed";
   EXPECT_LE(storage_.cache_bytes_peak, 50'000u);
-  plain.run(session_, {"#5", encode_guards({}), commands});
+  plain.exec(commands);
   EXPECT_EQ(log_.state.digest(), plain.state.digest());
 }
 
@@ -257,10 +255,8 @@ TEST_F(StoredState, UndoingChangesStaysWithinTheLimits) {
 
 TEST_F(StoredState, HashesWithDeadlinesAreStoredAtEveryLevel) {
   for (const bool is_older : {true, false}) {
-    log_ = {};
-    log_.feature_level = first_level_of(Old::cold_field_deadlines);
-    if (is_older) --log_.feature_level;
-    session_ = log_.open(1);
+    const uint16_t level = first_level_of(Old::cold_field_deadlines);
+    log_ = SessionDriver(is_older ? static_cast<uint16_t>(level - 1) : level);
     limit_memory(300'000);
     fill_hashes();
     store_with_small_limits();
@@ -291,12 +287,12 @@ TEST_F(StoredState, CommandsTakeManyValuesOneAtATime) {
     run({"sadd", sets.emplace_back("s" + std::to_string(i)), large(0), std::to_string(i)});
     run({"sadd", "numbers", std::to_string(i)});
   }
-  LogDriver plain = log_;
+  SessionDriver plain = log_;
   limit_memory(300'000);
   sweep(log_.state);
   const auto expect_same = [&](LogDriver::Words words, const LogDriver::Words& keys = {}) {
     words.insert(words.end(), keys.begin(), keys.end());
-    EXPECT_TRUE(run(words) == plain.run(session_, words)) << words[0] << " " << words[1];
+    EXPECT_TRUE(run(words) == plain.run(words)) << words[0] << " " << words[1];
   };
   for (const char* operation : {"AND", "OR", "XOR", "DIFF", "DIFF1", "ANDOR", "ONE"}) {
     expect_same({"bitop", operation, "result"}, strings);

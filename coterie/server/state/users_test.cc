@@ -6,7 +6,6 @@
 
 #include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::state {
@@ -15,35 +14,17 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-class UsersInState : public ::testing::Test, public LogDriver {
+class UsersInState : public ::testing::Test, public SessionDriver {
  protected:
   std::string change(Words args) {
     args.insert(args.begin(), "#13");
-    return run(session, args);
+    return run(args);
   }
   Caller create(const std::string& name, Words rules) {
     rules.insert(rules.begin(), {"set", name, "on", "nopass"});
     EXPECT_EQ(change(rules), "+OK\r\n");
     return {state.users()->named(name)->id, Caller::confirmed};
   }
-  std::string run_as(Caller caller, const Words& words) {
-    const std::string plain = encoded(words);
-    const auto command = CommandView::trusted(plain);
-    std::vector<std::string_view> args;
-    command.args(args);
-    PayloadBuilder out;
-    encode_command(out, command.command(), 0, args, caller);
-    return run_encoded(session, std::string(out.view()));
-  }
-  void reload() {
-    Random random(1);
-    Result<State> loaded = load(snapshot_of(state, random), random);
-    ASSERT_TRUE(loaded) << loaded.error().message;
-    EXPECT_EQ(loaded->digest(), state.digest());
-    state = *std::move(loaded);
-  }
-
-  SessionId session = open(1);
 };
 
 TEST_F(UsersInState, AWriteIsCheckedAtItsPlaceInTheLog) {
@@ -69,8 +50,8 @@ TEST_F(UsersInState, AdministrationIsCheckedUnderTheNamesThatClientsSend) {
 
 TEST_F(UsersInState, TheCommandsOfANodeNeedNoUser) {
   change({"set", "default", "reset"});
-  EXPECT_THAT(run(session, {"set", "k", "v"}), StartsWith("-NOAUTH"));
-  EXPECT_EQ(run(session, {"#9", "1", "maxmemory-samples", "7"}), "+OK\r\n");
+  EXPECT_THAT(run({"set", "k", "v"}), StartsWith("-NOAUTH"));
+  EXPECT_EQ(run({"#9", "1", "maxmemory-samples", "7"}), "+OK\r\n");
   EXPECT_EQ(change({"reset", "first"}), "+OK\r\n");
   const Caller as_default{0, Caller::confirmed};
   EXPECT_EQ(run_as(as_default, {"#13", "set", "default", "-set"}), "+OK\r\n");
@@ -96,21 +77,19 @@ TEST_F(UsersInState, AWaiterThatLosesItsKeyTakesNothing) {
   ASSERT_EQ(run_as(ann, {"blpop", "queue", "0"}), "");
   const uint64_t waiting = last(session);
   reload();
-  const std::string both =
-      encoded({"rpush", "queue", "x"}) + encoded({"#13", "set", "ann", "resetkeys"});
-  run(session, {"#5", encode_guards({}), both});
+  exec({{"rpush", "queue", "x"}, {"#13", "set", "ann", "resetkeys"}});
   EXPECT_THAT(reply_of(session, waiting), StartsWith("-NOPERM"));
-  EXPECT_EQ(run(session, {"llen", "queue"}), ":1\r\n");
+  EXPECT_EQ(run({"llen", "queue"}), ":1\r\n");
 }
 
 TEST_F(UsersInState, OnceKeepsTheRepliesOfUsersApart) {
-  EXPECT_EQ(run(session, {"once", "c", "1", "incr", "n"}), ":1\r\n");
+  EXPECT_EQ(run({"once", "c", "1", "incr", "n"}), ":1\r\n");
   const Caller ann = create("ann", {"+@all", "~*"});
   EXPECT_EQ(run_as(ann, {"once", "c", "1", "incr", "n"}), ":2\r\n");
   EXPECT_EQ(run_as(ann, {"once", "c", "1", "incr", "n"}), ":2\r\n");
-  EXPECT_EQ(run(session, {"once", "c", "1", "incr", "n"}), ":1\r\n");
+  EXPECT_EQ(run({"once", "c", "1", "incr", "n"}), ":1\r\n");
   const std::string anns_name = "\xff\xfeuser\xfe\xff" + std::to_string(ann.user) + ":c";
-  EXPECT_EQ(run(session, {"once", anns_name, "1", "incr", "n"}), ":3\r\n");
+  EXPECT_EQ(run({"once", anns_name, "1", "incr", "n"}), ":3\r\n");
 }
 
 TEST_F(UsersInState, LoadingIsAllOrNothingAndKeepsIds) {
@@ -127,9 +106,8 @@ TEST_F(UsersInState, LoadingIsAllOrNothingAndKeepsIds) {
 }
 
 TEST_F(UsersInState, AreUnknownBelowLevel6) {
-  LogDriver old;
-  old.feature_level = 5;
-  EXPECT_EQ(old.run(old.open(1), {"#13", "set", "ann"}), "-ERR unknown command number 13\r\n");
+  SessionDriver old(5);
+  EXPECT_EQ(old.run({"#13", "set", "ann"}), "-ERR unknown command number 13\r\n");
   EXPECT_EQ(old.state.users(), nullptr);
 }
 
@@ -166,14 +144,14 @@ TEST_F(UsersInState, OnlySoManyNodesAreRemembered) {
 }
 
 TEST_F(UsersInState, NoWriteIsExecutedDuringAPause) {
-  EXPECT_EQ(run(session, {"#1255", "1", "500"}), "+OK\r\n");
+  EXPECT_EQ(run({"#1255", "1", "500"}), "+OK\r\n");
   reload();
   for (const Words& write : {Words{"incr", "n"}, Words{"once", "c", "1", "incr", "n"},
                              Words{"eval", "return redis.call('incr', 'n')", "0"}})
-    EXPECT_THAT(run(session, write), HasSubstr("CLIENT PAUSE"));
-  EXPECT_EQ(run(session, {"exists", "n"}), ":0\r\n");
+    EXPECT_THAT(run(write), HasSubstr("CLIENT PAUSE"));
+  EXPECT_EQ(run({"exists", "n"}), ":0\r\n");
   now_ms += 500;
-  EXPECT_EQ(run(session, {"once", "c", "1", "incr", "n"}), ":1\r\n");
+  EXPECT_EQ(run({"once", "c", "1", "incr", "n"}), ":1\r\n");
 }
 
 TEST(Users, AreLimitedInNumberAndBytes) {

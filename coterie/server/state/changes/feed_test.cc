@@ -108,7 +108,7 @@ TEST_F(ChangeFeed, RecordsExpiryAndEviction) {
   stamp(now_ms + 10);
   ask({"#8", "maxmemory", "1000000", "maxmemory-policy", "allkeys-lru"});
   EXPECT_EQ(evictable_keys(state.data()), 1u);
-  apply(block_of({}, {encoded({"#10", "f", "u:h"})}));
+  apply_as_leader({"#10", "f", "u:h"});
   EXPECT_THAT(shown(), ElementsAre("event=expired op=delete end=1 key=u:a",
                                    "event=hexpired op=put end=1 key=u:h type=hash +stays=1",
                                    "event=evicted op=delete end=1 key=u:h"));
@@ -185,7 +185,7 @@ TEST_F(ChangeFeed, APositionMeansNothingInAnotherLifeOfTheFeed) {
   const std::string old = position;
   EXPECT_EQ(ask({"feed", "drop", "f"}).text, "1");
   EXPECT_THAT(ask({"feed", "read", "f", old}).text, StartsWith("NOFEED"));
-  state = reloaded();
+  reload();
   create({"prefix", "u:"});
   EXPECT_THAT(ask({"feed", "read", "f", old}).text, StartsWith("OVERTAKEN"));
 }
@@ -198,7 +198,7 @@ TEST_F(ChangeFeed, AfterARestoreOnlyReadersWhoSawLostEntriesAreOvertaken) {
   fill(2);
   entries();
   state = backup;
-  apply(block_of({}, {encoded({"#14", "1000000"})}));
+  apply_as_leader({"#14", "1000000"});
   fill(5);
   EXPECT_THAT(ask({"feed", "read", "f", position}).text, StartsWith("OVERTAKEN"));
   position = kept;
@@ -206,9 +206,9 @@ TEST_F(ChangeFeed, AfterARestoreOnlyReadersWhoSawLostEntriesAreOvertaken) {
 }
 
 TEST_F(ChangeFeed, TheReadersOfAnEmptyFeedGoOnAfterARestartOfAllNodes) {
-  apply(block_of({}, {encoded({"#14", "1000000"})}));
+  apply_as_leader({"#14", "1000000"});
   fill(3);
-  state = reloaded();
+  reload();
   EXPECT_EQ(entries().size(), 3u);
 }
 
@@ -227,7 +227,7 @@ TEST_F(ChangeFeed, WakesItsReadersAlsoForWhatAWaiterChanges) {
   EXPECT_EQ(run(popper, {"blmove", "jobs", "u:taken", "left", "left", "0"}), "");
   EXPECT_EQ(run(reader, {"feed", "read", "f", position, "block", "0"}), "");
   EXPECT_EQ(run(plain, {"xread", "block", "0", "streams", "f", "$"}), "");
-  state = reloaded();
+  reload();
   ask({"rpush", "jobs", "j"});
   EXPECT_THAT(reply_of(reader, 1), HasSubstr("u:taken"));
   EXPECT_THAT(reply_of(plain, 1), HasSubstr("u:taken"));
@@ -297,19 +297,16 @@ TEST_F(ChangeFeed, NamesTheEventOfACommandThatNotifiesFirst) {
 }
 
 TEST(ChangeFeedLevel, CommandsOfLevel8DoNotAbortAnEarlierTransactionAtTheMemoryLimit) {
-  LogDriver log;
-  log.feature_level = 7;
-  const SessionId session = log.open(1);
-  log.run(session, {"set", "b", "v"});
-  log.run(session, {"#8", "maxmemory", "1"});
+  SessionDriver log(7);
+  log.run({"set", "b", "v"});
+  log.run({"#8", "maxmemory", "1"});
   const std::string commands = encoded({"del", "b"}) + encoded({"json.set", "j", "$", "1"});
-  EXPECT_THAT(log.run(session, {"#5", encode_guards({}), commands}), StartsWith("*2\r\n:1\r\n"));
+  EXPECT_THAT(log.run({"#5", encode_guards({}), commands}), StartsWith("*2\r\n:1\r\n"));
 }
 
 TEST(ChangeFeedLevel, IsUnknownBelowLevel8) {
-  LogDriver log;
-  log.feature_level = 7;
-  EXPECT_THAT(log.run(log.open(1), {"feed", "create", "f", "prefix", "u:"}), HasSubstr("unknown"));
+  SessionDriver log(7);
+  EXPECT_THAT(log.run({"feed", "create", "f", "prefix", "u:"}), HasSubstr("unknown"));
 }
 
 }  // namespace

@@ -7,7 +7,6 @@
 
 #include <gmock/gmock.h>
 
-#include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/reply_value.h"
 
@@ -31,21 +30,14 @@ struct FeedEntry {
   }
 };
 
-class FeedDriver : public LogDriver {
+class FeedDriver : public SessionDriver {
  public:
   FeedDriver() { acknowledge_all = true; }
 
-  ReplyValue ask(const Words& words, uint8_t db = 0) {
-    return ReplyValue::parse(run(session, words, db));
-  }
+  ReplyValue ask(const Words& words, uint8_t db = 0) { return reply_to(words, db); }
   void create(Words options) {
     options.insert(options.begin(), {"feed", "create", "f"});
     position = ask(options).text;
-  }
-  std::string exec(const std::vector<Words>& commands) {
-    std::string all;
-    for (const Words& one : commands) all += encoded(one);
-    return run(session, {"#5", encode_guards({}), all});
   }
   // All entries since the last call.
   std::vector<FeedEntry> entries() {
@@ -67,14 +59,7 @@ class FeedDriver : public LogDriver {
     for (const FeedEntry& entry : entries()) all.push_back(entry.shown());
     return all;
   }
-  State reloaded() const {
-    Random random(1);
-    Result<State> loaded = load(snapshot_of(state, random), random);
-    EXPECT_TRUE(loaded) << loaded.error().message;
-    return loaded ? *std::move(loaded) : State();
-  }
 
-  SessionId session = open(1);
   std::string position;
 };
 

@@ -80,11 +80,7 @@ class Views : public FeedDriver, public ::testing::Test {
     return state.users()->named("ann")->id;
   }
   ReplyValue ask_as(uint32_t user, const Words& words) {
-    const std::vector<std::string_view> all(words.begin(), words.end());
-    PayloadBuilder out;
-    encode_command(out, command_table().find(all)->number, 0, std::span(all).subspan(2),
-                   {user, Caller::confirmed});
-    return ReplyValue::parse(run_encoded(session, std::string(out.view())));
+    return ReplyValue::parse(run_as({user, Caller::confirmed}, words));
   }
   uint64_t pinned() const { return view_figures(state.data()).pinned_bytes; }
 
@@ -148,13 +144,11 @@ TEST_F(Views, AndFeedsFromLevel19OnShowDeadlinesAndSayWhatTheyOmit) {
   EXPECT_EQ(field(record("h"), "@g") + field(record("h"), "@f"), "90000");
   EXPECT_EQ(field(record("x"), "omits"), "1");
   for (const int level : {18, 19}) {
-    LogDriver log;
-    log.feature_level = static_cast<uint16_t>(level);
-    const SessionId writer = log.open(1);
-    log.run(writer, {"feed", "create", "f", "prefix", "h"});
-    log.run(writer, {"hset", "h", "f", "v"});
-    log.run(writer, {"hpexpireat", "h", "90000", "fields", "1", "f"});
-    const std::string entries = log.run(writer, {"xrange", "f", "-", "+"});
+    SessionDriver log(static_cast<uint16_t>(level));
+    log.run({"feed", "create", "f", "prefix", "h"});
+    log.run({"hset", "h", "f", "v"});
+    log.run({"hpexpireat", "h", "90000", "fields", "1", "f"});
+    const std::string entries = log.run({"xrange", "f", "-", "+"});
     EXPECT_THAT(entries, testing::HasSubstr("hexpire"));
     EXPECT_EQ(entries.find("@f") != std::string::npos, level == 19);
   }

@@ -1,6 +1,5 @@
 // Of strings, keys, HyperLogLogs and places what the comparison with Redis 7.0 cannot show: newer
 // commands, limits, slices, WATCH and waiters.
-#include <iterator>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,6 +9,7 @@
 #include "coterie/server/state/long_read.h"
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/reply_value.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 namespace {
@@ -17,18 +17,11 @@ namespace {
 using testing::StartsWith;
 using Words = std::vector<std::string>;
 
-Words words_of(const std::string& line) {
-  std::istringstream in(line);
-  return {std::istream_iterator<std::string>(in), {}};
-}
-
 class DataCommands : public testing::Test {
  protected:
   DataCommands() { log_.acknowledge_all = true; }
 
-  std::string run(const Words& words, uint8_t db = 0) {
-    return ReplyValue::parse(log_.run(session_, words, db)).shown();
-  }
+  std::string run(const Words& words, uint8_t db = 0) { return log_.reply_to(words, db).shown(); }
   std::string ask(const std::string& line, uint8_t db = 0) { return run(words_of(line), db); }
   // Commands, and how their replies begin.
   void expect(std::initializer_list<std::pair<const char*, const char*>> steps) {
@@ -39,9 +32,7 @@ class DataCommands : public testing::Test {
   }
   bool holds(const Guard& guard) { return run({"#5", encode_guards({guard}), ""}) == "*[]"; }
 
-  LogDriver log_;
-  SessionId session_ = log_.open(1);
-  Random random_{1};
+  SessionDriver log_;
 };
 
 TEST_F(DataCommands, SetComparesValuesAndDigests) {
@@ -63,11 +54,9 @@ TEST_F(DataCommands, SetComparesValuesAndDigests) {
 }
 
 TEST_F(DataCommands, NewConditionsAreSyntaxErrorsAtOlderLevels) {
-  LogDriver old;
-  old.feature_level = 3;
-  const SessionId session = old.open(1);
+  SessionDriver old(3);
   for (const char* condition : {"IFNE", "IFDEQ", "IFDNE"})
-    EXPECT_EQ(old.run(session, {"SET", "k", "v", condition, "x"}), "-ERR syntax error\r\n");
+    EXPECT_EQ(old.run({"SET", "k", "v", condition, "x"}), "-ERR syntax error\r\n");
 }
 
 TEST_F(DataCommands, HalvesOfTheLastPlaceGoToTheEvenDigitFromLevel4On) {
@@ -75,9 +64,8 @@ TEST_F(DataCommands, HalvesOfTheLastPlaceGoToTheEvenDigitFromLevel4On) {
   EXPECT_EQ(ask("INCRBYFLOAT n -25e-18"), "$0");
   EXPECT_EQ(ask("INCRBYFLOAT n 251e-19"), "$0.00000000000000003");
   EXPECT_EQ(ask("HINCRBYFLOAT h f 35e-18"), "$0.00000000000000004");
-  LogDriver old;
-  old.feature_level = 3;
-  EXPECT_EQ(old.run(old.open(1), {"INCRBYFLOAT", "n", "25e-18"}), bulk("0.00000000000000003"));
+  SessionDriver old(3);
+  EXPECT_EQ(old.run({"INCRBYFLOAT", "n", "25e-18"}), bulk("0.00000000000000003"));
 }
 
 TEST_F(DataCommands, DelexDeletesOnACondition) {
@@ -124,9 +112,7 @@ TEST_F(DataCommands, WatchNoticesDatabasesThatWereSwappedAndSwappedBack) {
   ask("SWAPDB 0 0");
   EXPECT_TRUE(holds(here) && holds(there));
   expect({{"SWAPDB 0 1", "+OK"}, {"MGET here there", "*[_ $1 ]"}, {"SWAPDB 1 0", "+OK"}});
-  const uint64_t digest = log_.state.digest();
-  log_.state = load(snapshot_of(log_.state, random_), random_).value();
-  EXPECT_EQ(log_.state.digest(), digest);
+  log_.reload();
   EXPECT_FALSE(holds(here));
   EXPECT_FALSE(holds(there));
   EXPECT_TRUE(holds(apart) && holds(watch("here")) && holds(watch("there")));
@@ -230,7 +216,7 @@ TEST_F(DataCommands, ASearchInSlicesIsTheSameAndSeesNoLaterChange) {
     const Words words = words_of("GEOSEARCH map FROMLONLAT 0 0 BYRADIUS 400 km " + options);
     const std::vector<std::string_view> args(words.begin() + 1, words.end());
     LongRead read(log_.state, *find_command("geosearch"), 0, args, 0);
-    const std::string whole = log_.run(session_, words);
+    const std::string whole = log_.run(words);
     std::optional<Reply> reply = read.advance(7);
     ASSERT_FALSE(reply);
     ask("ZREMRANGEBYRANK map 0 200");

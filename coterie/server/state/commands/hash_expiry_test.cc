@@ -1,7 +1,6 @@
 // Expiry of the fields of a hash. Debian's redis-server has none, so the commands are compared with
 // a model that drops each field at its deadline, while the keyspace removes them late or never.
 #include <map>
-#include <sstream>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -9,19 +8,13 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/testing/command_runner.h"
 #include "coterie/server/state/testing/log_driver.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 namespace {
 
 using Words = std::vector<std::string>;
 using std::to_string;
-
-Words words_of(const std::string& line) {
-  std::istringstream in(line);
-  Words words;
-  for (std::string word; in >> word;) words.push_back(word);
-  return words;
-}
 
 class Comparison {
  public:
@@ -184,9 +177,7 @@ TEST(HashExpiryModel, NoCommandSeesAFieldAfterItsDeadline) {
 
 class HashExpiry : public testing::Test {
  protected:
-  std::string ask(const std::string& line) {
-    return ReplyValue::parse(log.run(session, words_of(line))).shown();
-  }
+  std::string ask(const std::string& line) { return log.reply_to(words_of(line)).shown(); }
   // So many fields that it takes `entries` to remove them.
   void add_many(const std::string& key, int ms, uint64_t entries) {
     const uint64_t count = entries * Limits::expired_fields_removed_per_entry_max;
@@ -197,8 +188,7 @@ class HashExpiry : public testing::Test {
   Guard watch(const std::string& key) { return {0, key, seen(log.state.data(), 0, key)}; }
   bool holds(const Guard& guard) { return unchanged(log.state.data(), guard); }
 
-  LogDriver log;
-  SessionId session = log.open(1);
+  SessionDriver log;
 };
 
 TEST_F(HashExpiry, MemoryComesBackWithoutAccessInBoundedSteps) {
@@ -283,9 +273,8 @@ TEST_F(HashExpiry, ARestoredReplicaGoesOnAlike) {
   ask("hsetex h px 200 fields 1 large " + std::string(100'000, 'x'));
   add_many("h", 100, 12);  // several frames
   log.stamp(1'100);
-  Random random(1);
   LogDriver restored;
-  restored.state = load(snapshot_of(log.state, random), random).value();
+  restored.state = log.reloaded();
   for (int64_t now_ms = 1'100; now_ms < 1'300; now_ms += 10) {
     ASSERT_EQ(restored.state.digest(), log.state.digest());
     ASSERT_EQ(restored.state.memory_bytes(), log.state.memory_bytes());
@@ -320,11 +309,9 @@ TEST_F(HashExpiry, CornersAreAnsweredAsByRedis8) {
 }
 
 TEST(HashExpiryLevel, NoValuesIsNoOptionBelowLevelFour) {
-  LogDriver log;
-  log.feature_level = 3;
-  const SessionId session = log.open(1);
-  log.run(session, {"hset", "h", "a", "1"});
-  EXPECT_EQ(log.run(session, {"hscan", "h", "0", "novalues"}), "-ERR syntax error\r\n");
+  SessionDriver log(3);
+  log.run({"hset", "h", "a", "1"});
+  EXPECT_EQ(log.run({"hscan", "h", "0", "novalues"}), "-ERR syntax error\r\n");
 }
 
 }  // namespace

@@ -1,6 +1,5 @@
 // The commands and options that Redis 8 and Valkey have added, without those servers: each is
 // refused at feature level 4 and answered at level 5. redis_newer_test.cc compares them at length.
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -9,6 +8,7 @@
 
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/reply_value.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 namespace {
@@ -53,17 +53,9 @@ constexpr Case cases[] = {
 };
 
 std::string reply_at(uint16_t feature_level, const char* command) {
-  LogDriver log;
-  log.feature_level = feature_level;
-  const SessionId session = log.open(1);
-  const auto ask = [&](const char* line) {
-    std::vector<std::string> words;
-    std::istringstream in(line);
-    for (std::string word; in >> word;) words.push_back(word);
-    return ReplyValue::parse(log.run(session, words)).shown();
-  };
-  for (const char* line : data) ask(line);
-  return ask(command);
+  SessionDriver log(feature_level);
+  for (const char* line : data) log.run(words_of(line));
+  return log.reply_to(words_of(command)).shown();
 }
 
 TEST(NewerCommands, BeginWithFeatureLevel5) {
@@ -75,11 +67,9 @@ TEST(NewerCommands, BeginWithFeatureLevel5) {
 
 TEST(NewerCommands, BitfieldMakesRoomForAFieldThatOverflows) {
   for (const uint16_t level : {4, 5}) {
-    LogDriver log;
-    log.feature_level = level;
-    const SessionId session = log.open(1);
-    log.run(session, {"BITFIELD", "k", "OVERFLOW", "FAIL", "INCRBY", "u8", "16", "300"});
-    EXPECT_EQ(log.run(session, {"STRLEN", "k"}), level == 4 ? ":0\r\n" : ":3\r\n");
+    SessionDriver log(level);
+    log.run({"BITFIELD", "k", "OVERFLOW", "FAIL", "INCRBY", "u8", "16", "300"});
+    EXPECT_EQ(log.run({"STRLEN", "k"}), level == 4 ? ":0\r\n" : ":3\r\n");
   }
 }
 

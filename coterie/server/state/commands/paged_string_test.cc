@@ -20,22 +20,15 @@ using testing::StartsWith;
 constexpr uint64_t piece_max = Limits::value_bytes_max, page = PagedString::page_bytes;
 const std::string first_paged_bit = to_string(8 * piece_max);
 
-class PagedStrings : public testing::Test, protected LogDriver {
+class PagedStrings : public testing::Test, protected SessionDriver {
  protected:
   PagedStrings() { acknowledge_all = true; }
 
-  std::string ask(const Words& words) { return ReplyValue::parse(run(session_, words)).shown(); }
+  std::string ask(const Words& words) { return reply_to(words).shown(); }
   static const Value& value_in(const State& of, std::string_view key) {
     return of.data().keyspace.find(0, KeyPlace(key), 0)->value;
   }
-  void expect_same_after_snapshot() {
-    const auto loaded = load(snapshot_of(state, random_), random_);
-    ASSERT_TRUE(loaded) << loaded.error().message;
-    EXPECT_EQ(loaded->digest(), state.digest());
-    EXPECT_EQ(loaded->memory_bytes(), state.memory_bytes());
-  }
 
-  SessionId session_ = open(1);
   Random random_{1};
 };
 
@@ -51,7 +44,7 @@ TEST_F(PagedStrings, EveryOffsetOfRedisCanBeUsed) {
   EXPECT_EQ(ask({"BITFIELD", "k", "INCRBY", "u8", "#536870911", "2"}), "*[:3 ]");
   EXPECT_GE(state.memory_bytes(), PagedString::bytes_max);
   EXPECT_LT(snapshot_of(state, random_).size(), 300'000u);
-  expect_same_after_snapshot();
+  reload();
 }
 
 TEST_F(PagedStrings, WhatIsTooLargeGetsAnErrorThatNamesTheLimit) {
@@ -67,7 +60,7 @@ TEST_F(PagedStrings, WhatIsTooLargeGetsAnErrorThatNamesTheLimit) {
 
 TEST_F(PagedStrings, TheMemoryLimitIsAskedFirst) {
   ask({"SETBIT", "source", first_paged_bit, "1"});
-  apply(block_of({}, {encoded({"#12", "40000000"})}));  // the memory ceiling
+  set_ceiling(40'000'000);
   const uint64_t before = state.memory_bytes();
   for (const Words& words : std::vector<Words>{{"SETBIT", "k", "4294967295", "1"},
                                                {"SETBIT", "source", "4294967295", "1"},
@@ -80,12 +73,10 @@ TEST_F(PagedStrings, TheMemoryLimitIsAskedFirst) {
 }
 
 TEST(PagedStringsAtLevel4, DoNotComeToBe) {
-  LogDriver log;
-  log.feature_level = 4;
-  const SessionId session = log.open(1);
-  EXPECT_EQ(log.run(session, {"SETBIT", "k", first_paged_bit, "1"}),
+  SessionDriver log(4);
+  EXPECT_EQ(log.run({"SETBIT", "k", first_paged_bit, "1"}),
             "-ERR bit offset is not an integer or out of range\r\n");
-  EXPECT_EQ(log.run(session, {"SETRANGE", "k", to_string(piece_max), "x"}),
+  EXPECT_EQ(log.run({"SETRANGE", "k", to_string(piece_max), "x"}),
             "-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n");
 }
 
@@ -114,7 +105,7 @@ TEST_F(PagedStrings, AnswerAsShortStringsDo) {
     };
     ASSERT_EQ(reply_of_key("long", shift), reply_of_key("short", 0)) << i;
   }
-  expect_same_after_snapshot();
+  reload();
 }
 
 TEST_F(PagedStrings, AreStringsToEveryCommand) {
@@ -126,8 +117,8 @@ TEST_F(PagedStrings, AreStringsToEveryCommand) {
   EXPECT_EQ(ask({"PTTL", "k"}), ":5000");
   EXPECT_EQ(ask({"TYPE", "k"}), "+string");
   EXPECT_EQ(ask({"OBJECT", "ENCODING", "k"}), "$raw");
-  EXPECT_TRUE(run(session_, {"GET", "k"}) == bulk(text));
-  EXPECT_TRUE(run(session_, {"MGET", "k"}) == "*1\r\n" + bulk(text));
+  EXPECT_TRUE(run({"GET", "k"}) == bulk(text));
+  EXPECT_TRUE(run({"MGET", "k"}) == "*1\r\n" + bulk(text));
   EXPECT_EQ(std::stoull(ask({"DIGEST", "k"}).substr(1), nullptr, 16), hash_of(text));
   EXPECT_EQ(ask({"DELIFEQ", "k", "a"}), ":0");
   EXPECT_THAT(ask({"INCR", "k"}), HasSubstr("not an integer"));
@@ -136,7 +127,7 @@ TEST_F(PagedStrings, AreStringsToEveryCommand) {
   EXPECT_THAT(ask({"PFADD", "k", "a"}), StartsWith("-WRONGTYPE"));
   ask({"RPUSH", "list", "k"});
   EXPECT_THAT(ask({"SORT", "list", "BY", "nosort", "GET", "*"}), HasSubstr("32 MiB"));
-  const std::string payload = ReplyValue::parse(run(session_, {"DUMP", "k"})).text;
+  const std::string payload = reply_to({"DUMP", "k"}).text;
   ASSERT_EQ(ask({"RESTORE", "restored", "0", payload}), "+OK");
   EXPECT_EQ(value_in(state, "restored").digest(), value_in(state, "k").digest());
   EXPECT_EQ(ask({"SET", "k", "short", "IFNE", "other"}), "+OK");

@@ -8,7 +8,6 @@
 #include "coterie/base/random.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::state {
@@ -24,7 +23,7 @@ class RandomKeys : public testing::Test {
     for (const bool from_log : {false, true}) {
       std::map<std::string, int> picked;
       constexpr int picks = 2'000;
-      for (int i = 0; i < picks; ++i) ++picked[from_log ? log.run(session, {"randomkey"}) : read()];
+      for (int i = 0; i < picks; ++i) ++picked[from_log ? log.run({"randomkey"}) : read()];
       ASSERT_EQ(picked.size(), keys);
       const double mean = picks / static_cast<double>(keys);
       for (const auto& [key, times] : picked) {
@@ -35,24 +34,22 @@ class RandomKeys : public testing::Test {
   }
 
   Random random{1};
-  LogDriver log;
-  SessionId session = log.open(1);
+  SessionDriver log;
 };
 
 TEST_F(RandomKeys, IsEachOfAFew) {
   log.acknowledge_all = true;
   EXPECT_EQ(read(), "_\r\n");
   for (size_t keys = 1; keys <= 20; ++keys) {
-    log.run(session, {"set", "{same}" + std::to_string(keys), "v"});
+    log.run({"set", "{same}" + std::to_string(keys), "v"});
     if (keys <= 3 || keys == 20) expect_even(keys);
   }
 }
 
 TEST_F(RandomKeys, PassesOverTheExpiredWithoutFavour) {
   log.acknowledge_all = true;
-  for (int i = 0; i < 3; ++i) log.run(session, {"set", "lasting" + std::to_string(i), "v"});
-  for (int i = 0; i < 2'000; ++i)
-    log.run(session, {"set", "mortal" + std::to_string(i), "v", "PX", "5"});
+  for (int i = 0; i < 3; ++i) log.run({"set", "lasting" + std::to_string(i), "v"});
+  for (int i = 0; i < 2'000; ++i) log.run({"set", "mortal" + std::to_string(i), "v", "PX", "5"});
   log.stamp(log.now_ms + 5);
   ASSERT_GT(log.state.data().keyspace.records(0), 1'000u) << "they are still to be removed";
   std::map<std::string, int> picked;
@@ -61,12 +58,11 @@ TEST_F(RandomKeys, PassesOverTheExpiredWithoutFavour) {
 }
 
 TEST_F(RandomKeys, PicksWithinATransactionTheSameOnEveryReplica) {
-  for (int i = 0; i < 10; ++i) log.run(session, {"set", std::to_string(i), "v"});
-  std::string all;
-  for (int i = 0; i < 40; ++i) all += encoded({"randomkey"});
-  LogDriver replica = log;
-  const std::string reply = log.run_encoded(session, encoded({"#5", encode_guards({}), all}));
-  EXPECT_EQ(reply, replica.run_encoded(session, encoded({"#5", encode_guards({}), all})));
+  for (int i = 0; i < 10; ++i) log.run({"set", std::to_string(i), "v"});
+  const std::vector<LogDriver::Words> picks(40, {"randomkey"});
+  SessionDriver replica = log;
+  const std::string reply = log.exec(picks);
+  EXPECT_EQ(reply, replica.exec(picks));
   std::map<char, int> picked;
   for (size_t at = reply.find("$1\r\n"); at != std::string::npos; at = reply.find("$1\r\n", at + 1))
     ++picked[reply[at + 4]];

@@ -58,9 +58,7 @@ class RedisBlocking : public testing::Test {
 
   // Asks on both sides; notes whether the client waits, and compares the replies if it does not.
   void ask_client(size_t client, const Words& words) {
-    std::string shown;
-    for (const std::string& word : words) shown += word + " ";
-    SCOPED_TRACE(shown);
+    SCOPED_TRACE(testing::PrintToString(words));
     const std::string ours = driver_.run(sessions_[client], words);
     waiting_[client]->send(words);
     if (ours.empty()) {
@@ -72,17 +70,10 @@ class RedisBlocking : public testing::Test {
 
   // Commands of the pusher, as one transaction, and what they bring to those who wait.
   void push(const std::vector<Words>& commands) {
-    std::string all;
-    std::string shown;
+    SCOPED_TRACE(testing::PrintToString(commands));
     pusher_->ask({"MULTI"});
-    for (const Words& words : commands) {
-      all += encoded(words);
-      pusher_->ask(words);
-      for (const std::string& word : words) shown += word + " ";
-      shown += "; ";
-    }
-    SCOPED_TRACE(shown);
-    const std::string ours = driver_.run(pusher_session_, {"#5", encode_guards({}), all});
+    for (const Words& words : commands) pusher_->ask(words);
+    const std::string ours = driver_.run(pusher_session_, words_of_exec(commands));
     const std::string theirs = pusher_->ask({"EXEC"});
     EXPECT_EQ(ReplyValue::parse(ours).as_protocol(3), ReplyValue::parse(theirs));
     std::map<size_t, uint64_t> still_waiting;

@@ -2,7 +2,6 @@
 // same replies, notifications and data. Streams are in redis_streams_test.cc.
 #include <memory>
 #include <set>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -13,18 +12,12 @@
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/redis_server.h"
 #include "coterie/server/state/testing/reply_value.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 namespace {
 
 using Words = std::vector<std::string>;
-
-Words split(const std::string& text, char separator) {
-  Words parts;
-  std::istringstream in(text);
-  for (std::string part; std::getline(in, part, separator);) parts.push_back(part);
-  return parts;
-}
 
 template <Oracle oracle>
 class Beside : public testing::Test {
@@ -63,9 +56,9 @@ class Beside : public testing::Test {
   // Words apart by spaces, of which "a|b" is one of both. Of "a,b" both are taken, of "" none.
   Words drawn(const std::string& pattern) {
     Words words;
-    for (const std::string& place : split(pattern, ' ')) {
-      const Words choices = split(place, '|');
-      for (const std::string& word : split(choices[random_.below(choices.size())], ','))
+    for (const std::string& place : words_of(pattern)) {
+      const Words choices = split_at(place, '|');
+      for (const std::string& word : split_at(choices[random_.below(choices.size())], ','))
         words.push_back(word);
     }
     return words;
@@ -169,18 +162,18 @@ TEST_F(BesideValkey, AStreamThatNeedsTheShortBackLengthIsTakenWithoutTheVersionC
 TEST_F(BesideRedis8, ReleasedEntriesGoBothWays) {
   for (const char* line : {"XADD k 1 f v", "XADD k 2 f v", "XADD k 3 f v", "XGROUP CREATE k g 0",
                            "XREADGROUP GROUP g ann STREAMS k >", "XNACK k g FATAL IDS 2 3 1"}) {
-    theirs(split(line, ' '));
+    theirs(words_of(line));
   }
   expect_round_trip({"XPENDING", "k", "g", "IDLE", "9000000", "-", "+", "9"});
-  const Words claim = split("XREADGROUP GROUP g bob CLAIM 9000000 COUNT 1 STREAMS k >", ' ');
+  const Words claim = words_of("XREADGROUP GROUP g bob CLAIM 9000000 COUNT 1 STREAMS k >");
   EXPECT_THAT(ours(claim).shown(), testing::HasSubstr("$3-0"));
   EXPECT_THAT(theirs(claim).shown(), testing::HasSubstr("$3-0"));
 }
 
 TEST_F(BesideRedis8, Xidmprecord) {
-  for (const char* line : {"XADD s 1 f v", "XADD s 2 f v", "SET text x"}) compare(split(line, ' '));
+  for (const char* line : {"XADD s 1 f v", "XADD s 2 f v", "SET text x"}) compare(words_of(line));
   compare_at_random({"XIDMPRECORD s|s|s|text|none p|q a|b 1|2|3|x"}, 200);
-  compare(split("XADD s IDMP p a * f v", ' '));
+  compare(words_of("XADD s IDMP p a * f v"));
 }
 
 TEST_F(BesideRedis8, Increx) {
@@ -212,7 +205,7 @@ TEST_F(BesideRedis8, BitmapsBeyondOnePieceOfMemory) {
   for (const char* line : {"SETBIT k 300000000 1", "GETBIT missing 4000000000", "BITPOS k 1",
                            "STRLEN k", "BITFIELD k SET i64 299999990 -2 GET u8 4294967295",
                            "BITCOUNT k -100 -1", "APPEND k end", "GETRANGE k -20 -1", "DIGEST k"}) {
-    compare(split(line, ' '));
+    compare(words_of(line));
   }
   ASSERT_EQ(ours({"RESTORE", "copy", "0", theirs({"DUMP", "k"}).text}).text, "OK");
   EXPECT_EQ(ours({"DIGEST", "copy"}).text, theirs({"DIGEST", "k"}).text);

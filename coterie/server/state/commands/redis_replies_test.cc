@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
@@ -30,11 +31,7 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-std::string shown(const Words& words) {
-  std::string text;
-  for (const std::string& word : words) text += (text.empty() ? "" : " ") + word;
-  return text;
-}
+std::string shown(const Words& words) { return fmt::to_string(fmt::join(words, " ")); }
 
 enum class Comparison : uint8_t { exact, sorted, sorted_pairs, near_seconds, near_ms, null_or_not };
 
@@ -151,9 +148,7 @@ class OurSide {
 
   // As one EXEC without guards.
   ReplyValue run_transaction(const std::vector<Words>& commands) {
-    std::string all;
-    for (const Words& words : commands) all += encoded(words);
-    return ReplyValue::parse(driver_.run(session_, {"#5", encode_guards({}), all}));
+    return ReplyValue::parse(driver_.run(session_, words_of_exec(commands)));
   }
 
  private:

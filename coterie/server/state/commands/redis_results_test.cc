@@ -14,14 +14,10 @@ namespace {
 
 class RedisResults : public ::testing::Test {
  protected:
-  explicit RedisResults(uint16_t level = feature_level_known) {
-    log_.feature_level = level;
+  explicit RedisResults(uint16_t level = feature_level_known) : log_(level) {
     log_.acknowledge_all = true;
-    session_ = log_.open(1);
   }
-  ReplyValue ask(const LogDriver::Words& words) {
-    return ReplyValue::parse(log_.run(session_, words)).as_protocol(2);
-  }
+  ReplyValue ask(const LogDriver::Words& words) { return log_.reply_to(words).as_protocol(2); }
   std::string run(const LogDriver::Words& words) { return ask(words).shown(); }
   std::string eval(const std::string& source) { return run({"eval", source, "0"}); }
   void repeat(int times, const std::string& call) {
@@ -38,17 +34,10 @@ class RedisResults : public ::testing::Test {
     for (const Published& one : log_.effects.published) events += one.message.text() + " ";
     return events;
   }
-  void reload() {
-    Random random(1);
-    const uint64_t digest = log_.state.digest();
-    log_.state = load(snapshot_of(log_.state, random), random).value();
-    EXPECT_EQ(log_.state.digest(), digest);
-  }
 
   const std::string library_ =
       "#!lua name=l\nserver.register_function('f', function() return server.call('ping') end)";
-  LogDriver log_;
-  SessionId session_;
+  SessionDriver log_;
 };
 
 TEST_F(RedisResults, SmallHashesKeepTheOrderOfInsertion) {
@@ -57,7 +46,7 @@ TEST_F(RedisResults, SmallHashesKeepTheOrderOfInsertion) {
   run({"hincrby", "h", "b", "6"});
   run({"hdel", "h", "a"});
   run({"hsetex", "h", "FIELDS", "2", "a", "7", "e", "8"});
-  reload();
+  log_.reload();
   run({"restore", "copy", "0", ask({"dump", "h"}).text});
   EXPECT_EQ(run({"hkeys", "copy"}), "*[$e $d $7 $c $b $a ]");
   run({"hexpire", "h", "100", "FIELDS", "2", "d", "c"});
@@ -89,12 +78,10 @@ TEST(HashOrder, IsTheSameOnAReplicaThatKeepsRestarting) {
   for (const int level : {17, int{feature_level_known}}) {
     for (const int filling : {0, 60, 502, 518}) {
       Random random(7);
-      LogDriver steady, restarting;
-      steady.feature_level = restarting.feature_level = static_cast<uint16_t>(level);
+      SessionDriver steady(static_cast<uint16_t>(level)), restarting = steady;
       steady.acknowledge_all = restarting.acknowledge_all = true;
-      const SessionId first = steady.open(1), second = restarting.open(1);
       const auto agree = [&](const LogDriver::Words& words) {
-        return steady.run(first, words) == restarting.run(second, words);
+        return steady.run(words) == restarting.run(words);
       };
       ASSERT_TRUE(agree({"eval", "for i = 1, ARGV[1] do redis.call('hset', 'h', i, i) end", "0",
                          std::to_string(filling)}));
@@ -121,7 +108,7 @@ TEST(HashOrder, IsTheSameOnAReplicaThatKeepsRestarting) {
 TEST_F(RedisResults, TimeRisesWithEachRequestAndStandsWithinIt) {
   EXPECT_EQ(run({"time"}), "*[$1 $0 ]");
   EXPECT_EQ(eval("return {redis.call('time')[2], redis.call('time')[2]}"), "*[$1 $1 ]");
-  reload();
+  log_.reload();
   EXPECT_EQ(eval("#!lua flags=no-writes\nreturn redis.call('time')"), "*[$1 $2 ]");
   ++log_.now_ms;
   EXPECT_EQ(run({"time"}), "*[$1 $1000 ]");
@@ -130,9 +117,9 @@ TEST_F(RedisResults, TimeRisesWithEachRequestAndStandsWithinIt) {
 TEST_F(RedisResults, LogTimeKeepsUpWithAnEntryThatAsksForTheTimeVeryOften) {
   std::vector<std::string> requests(2'500, encoded({"time"}));
   requests.push_back(encoded({"xadd", "s", "*", "f", "v"}));
-  log_.apply(block_of({.session = session_, .first_number = 1}, requests));
-  EXPECT_EQ(log_.reply_of(session_, 2'500), "*2\r\n" + bulk("1") + bulk("2499"));
-  EXPECT_EQ(log_.reply_of(session_, 2'501), bulk("1002-0"));
+  log_.apply(block_of({.session = log_.session, .first_number = 1}, requests));
+  EXPECT_EQ(log_.reply_of(log_.session, 2'500), "*2\r\n" + bulk("1") + bulk("2499"));
+  EXPECT_EQ(log_.reply_of(log_.session, 2'501), bulk("1002-0"));
 }
 
 TEST_F(RedisResults, AScriptOutsideTheLogIsToldThePresent) {
@@ -190,7 +177,7 @@ TEST_F(RedisResults, ScriptsAndLibrariesMayCallRedisServer) {
   EXPECT_EQ(eval("return server.call('incr', 'n')"), ":1");
   EXPECT_THAT(eval("server.call = nil"), ::testing::HasSubstr("readonly table"));
   EXPECT_EQ(run({"function", "load", library_}), "$l");
-  reload();
+  log_.reload();
   EXPECT_EQ(run({"fcall", "f", "0"}), "+PONG");
 }
 
@@ -265,7 +252,7 @@ TEST_F(RedisResults, IdmpautoNamesAMessageAsRedisDoes) {
 
 TEST_F(RedisResults, DeletingTheLastMemberDeletesTheDocument) {
   run({"json.set", "cart", "$", R"({"tea":1})"});
-  reload();
+  log_.reload();
   EXPECT_EQ(run({"json.del", "cart", "$.tea"}), ":1");
   EXPECT_EQ(run({"exists", "cart"}), ":0");
 }
@@ -316,8 +303,8 @@ TEST_F(RedisResults, NoPointInTimeIsTakenThatLogTimeWouldReachEarly) {
   run({"hsetex", "h", "PXAT", "1050000", "FIELDS", "1", "f", "v"});
   run({"set", "k", "1"});
   const std::string hash = ask({"dump", "h"}).text, text = ask({"dump", "k"}).text;
-  log_.apply(block_of({}, {encoded({"#" + std::to_string(note_time_ahead_number), "100000"})}));
-  reload();
+  log_.apply_as_leader({"#" + std::to_string(note_time_ahead_number), "100000"});
+  log_.reload();
   for (const char* ms : {"900001", "1099999"}) {
     for (const LogDriver::Words& words :
          std::vector<LogDriver::Words>{{"set", "k", "2", "PXAT", ms},
@@ -349,7 +336,7 @@ TEST_F(UpgradedResults, KeepWhatDocumentsLibrariesAndStoredRepliesDo) {
   EXPECT_EQ(run({"bitcount", "none", "a", "b"}), ":0");
   log_.feature_level = feature_level_known;
   run({"json.set", "cart", "$", R"({"tea":1})"});
-  reload();
+  log_.reload();
   run({"json.del", "cart", "$.tea"});
   EXPECT_EQ(run({"json.get", "cart"}), "${}");
   EXPECT_EQ(run({"fcall", "f", "0"}), ":1");

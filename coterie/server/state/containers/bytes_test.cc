@@ -80,16 +80,15 @@ TEST(Bytes, RepliesStayAsTheyWereUnderRandomChanges) {
 }
 
 TEST(Bytes, GetCopiesNoLongString) {
-  LogDriver log;
-  const SessionId session = log.open(1);
+  SessionDriver log;
   const std::string text(100'000, 'v');
-  log.run(session, {"set", "k", text});
+  log.run({"set", "k", text});
   const std::string_view key[] = {"k"};
   const Reply first = log.state.read(*command_table().find("get"), 0, key);
   EXPECT_EQ(log.state.read(*command_table().find("get"), 0, key).data(), first.data());
-  log.run(session, {"setrange", "k", "0", "w"});
+  log.run({"setrange", "k", "0", "w"});
   EXPECT_EQ(first.view(), bulk(text));
-  EXPECT_EQ(log.run(session, {"getdel", "k"}), bulk("w" + text.substr(1)));
+  EXPECT_EQ(log.run({"getdel", "k"}), bulk("w" + text.substr(1)));
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 // The same commands on collections that begin packed and outgrow that, and on ones that begin as trees
 // and are packed later: nothing that a client or another replica sees may differ.
 #include <span>
-#include <sstream>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -10,6 +9,7 @@
 #include "coterie/base/random.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/testing/log_driver.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 namespace {
@@ -100,9 +100,7 @@ class Replica {
  public:
   Replica(const Kind& kind, Elements elements, std::string first)
       : elements_(elements), first_(std::move(first)) {
-    log_.feature_level = 4;
     log_.acknowledge_all = true;
-    session_ = log_.open(1);
     for (const char* command :
          {"rpush names k k", kind.add_first, kind.add, kind.add, kind.remove_first})
       run(command);
@@ -110,10 +108,9 @@ class Replica {
 
   std::string run(const char* command) {
     LogDriver::Words words;
-    std::istringstream in(command);
-    for (std::string word; in >> word;) words.push_back(filled(word));
+    for (const std::string& word : words_of(command)) words.push_back(filled(word));
     ++log_.now_ms;
-    return log_.run(session_, words);
+    return log_.run(words);
   }
   const State& state() const { return log_.state; }
   uint64_t heap_bytes() const { return state().data().keyspace.memory_bytes(); }
@@ -127,8 +124,7 @@ class Replica {
     return word == "F" ? first_ : word;
   }
 
-  LogDriver log_;
-  SessionId session_;
+  SessionDriver log_{4};
   Random random_{1};
   Random pieces_{2};
   Elements elements_;
@@ -176,16 +172,13 @@ TEST(PackedOrLarge, ACollectionThatShrinksIsAsItWasWhenItGrew) {
                                                    {{"zadd", "k", "1"}, {"zrem", "k"}}};
   for (const auto& change : changes) {
     for (const size_t spread : {1u, 20u, 50u}) {
-      LogDriver log;
+      SessionDriver log;
       log.acknowledge_all = true;
-      const SessionId session = log.open(1);
       const auto run = [&](LogDriver::Words words, size_t i) {
         words.push_back(std::to_string(i * i) + std::string(i % spread, 'x'));
-        log.run(session, words);
+        log.run(words);
       };
-      const auto look = [&] {
-        return std::pair(log.state.memory_bytes(), log.run(session, {"dump", "k"}));
-      };
+      const auto look = [&] { return std::pair(log.state.memory_bytes(), log.run({"dump", "k"})); };
       std::vector<std::pair<uint64_t, std::string>> seen(560);
       for (size_t i = 0; i < seen.size(); ++i) {
         seen[i] = look();

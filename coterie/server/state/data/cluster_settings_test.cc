@@ -9,38 +9,32 @@ namespace coterie::state {
 namespace {
 
 TEST(ClusterSettings, AreSetAllOrNotAtAllAndSurviveASnapshot) {
-  LogDriver log;
-  const SessionId session = log.open(1);
-  EXPECT_THAT(log.run(session, {"#8", "maxmemory", "1kb", "maxmemory-policy", "x"}),
+  SessionDriver log;
+  EXPECT_THAT(log.run({"#8", "maxmemory", "1kb", "maxmemory-policy", "x"}),
               testing::StartsWith("-ERR CONFIG SET failed"));
   EXPECT_EQ(log.state.settings().encode(), "");
-  log.run(session, {"#8", "MaxMemory", "1kb", "notify-keyspace-events", "nAK"});
-  log.run(session, {"#9", "2", "maxmemory-samples", "7"});
-  log.apply(block_of({}, {encoded({"#11", "1"})}));
-  Random random(1);
-  const Result<State> loaded = load(snapshot_of(log.state, random), random);
-  ASSERT_TRUE(loaded);
-  EXPECT_EQ(loaded->settings().maxmemory, 1'024);
-  EXPECT_TRUE(loaded->settings().out_of_memory);
-  EXPECT_TRUE(loaded->settings() == log.state.settings());
+  log.run({"#8", "MaxMemory", "1kb", "notify-keyspace-events", "nAK"});
+  log.run({"#9", "2", "maxmemory-samples", "7"});
+  log.apply_as_leader({"#11", "1"});
+  const State loaded = log.reloaded();
+  EXPECT_EQ(loaded.settings().maxmemory, 1'024);
+  EXPECT_TRUE(loaded.settings().out_of_memory);
+  EXPECT_TRUE(loaded.settings() == log.state.settings());
 }
 
 TEST(ClusterSettings, HoldTheDrainsOfOneClusterUpToALimit) {
-  LogDriver log;
-  const SessionId session = log.open(1);
+  SessionDriver log;
   const std::string cluster(32, 'a');
-  EXPECT_EQ(log.run(session, {"#8", "prefer-zone", "east"}), "+OK\r\n");
+  EXPECT_EQ(log.run({"#8", "prefer-zone", "east"}), "+OK\r\n");
   for (size_t node = 1; node <= drains_max; ++node)
-    ASSERT_EQ(log.run(session, {"#1250", "drain", cluster, std::to_string(node), "5"}), ":0\r\n");
-  EXPECT_EQ(log.run(session, {"#1250", "drain", cluster, "1", "7"}), ":1\r\n");
-  EXPECT_THAT(log.run(session, {"#1250", "drain", cluster, "west", "5"}),
+    ASSERT_EQ(log.run({"#1250", "drain", cluster, std::to_string(node), "5"}), ":0\r\n");
+  EXPECT_EQ(log.run({"#1250", "drain", cluster, "1", "7"}), ":1\r\n");
+  EXPECT_THAT(log.run({"#1250", "drain", cluster, "west", "5"}),
               ::testing::HasSubstr("64 nodes and zones are drained already"));
-  Random random(1);
-  const Result<State> loaded = load(snapshot_of(log.state, random), random);
-  ASSERT_TRUE(loaded);
-  EXPECT_TRUE(loaded->settings() == log.state.settings());
-  EXPECT_EQ(log.run(session, {"#1250", "undrain", std::string(32, 'b'), "1"}), ":0\r\n");
-  log.run(session, {"#8", "prefer-zone", ""});
+  const State loaded = log.reloaded();
+  EXPECT_TRUE(loaded.settings() == log.state.settings());
+  EXPECT_EQ(log.run({"#1250", "undrain", std::string(32, 'b'), "1"}), ":0\r\n");
+  log.run({"#8", "prefer-zone", ""});
   EXPECT_EQ(log.state.settings().encode(), "");
 }
 
@@ -55,10 +49,9 @@ TEST(ClusterSettings, HaveTheDocumentedBytes) {
 }
 
 TEST(ClusterSettings, AStartCountsOnlyWithOtherValuesThanTheOneBefore) {
-  LogDriver log;
-  const SessionId session = log.open(1);
+  SessionDriver log;
   const auto after = [&](const LogDriver::Words& words) {
-    EXPECT_EQ(log.run(session, words), "+OK\r\n");
+    EXPECT_EQ(log.run(words), "+OK\r\n");
     return log.state.settings().maxmemory;
   };
   EXPECT_EQ(after({"#9", "1", "maxmemory", "1k"}), 1'000);

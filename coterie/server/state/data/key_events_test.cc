@@ -58,10 +58,8 @@ TEST(KeyEvents, AreThoseOfRedis) {
       const CommandDefinition* command =
           command_table().find(std::vector<std::string_view>(words.begin(), words.end()));
       if (command == nullptr || (command->flags & flag_write) == 0) continue;
-      Words numbered(words.begin() + command->name_words - 1, words.end());
-      numbered[0] = "#" + std::to_string(command->number);
       // Within a transaction nothing waits.
-      log.run(session, {"#5", encode_guards({}), encoded(numbered)});
+      log.run(session, words_of_exec({words}));
       redis->ask_all({{"MULTI"}, words, {"EXEC"}});
       const Events theirs = events_of(*subscriber);
       EXPECT_EQ(events_of(log), theirs) << testing::PrintToString(words);
@@ -81,9 +79,7 @@ TEST(KeyEvents, EveryExpiryIsToldOnceAlsoWhenACommandComesFirst) {
     log.run(session, {"psetex", std::to_string(i), "1", "v"});
   for (const char* key : {"a", "b", "c", "d"}) log.run(session, {"psetex", key, "2", "v"});
   log.now_ms += 2;
-  log.run(session,
-          {"#5", encode_guards({}),
-           encoded({"set", "a", "v"}) + encoded({"sadd", "b", "v"}) + encoded({"del", "c"})});
+  log.run(session, words_of_exec({{"set", "a", "v"}, {"sadd", "b", "v"}, {"del", "c"}}));
   Events events = events_of(log);
   EXPECT_EQ(events["__keyspace@0__:a"], (Words{"expired", "new", "set"}));
   EXPECT_EQ(events["__keyspace@0__:b"], (Words{"expired", "new", "sadd"}));

@@ -16,38 +16,28 @@ class MemoryCredit : public ::testing::Test {
   // How many strings of 16 KiB fit into a million bytes, with the one that crosses the limit.
   static constexpr int by_old_estimate = 61, by_true_estimate = 41;
 
-  MemoryCredit() {
-    log.feature_level = 11;
-    session = log.open(1);
-  }
-  void expect_ok(const LogDriver::Words& words) { EXPECT_EQ(log.run(session, words), "+OK\r\n"); }
-  void set_ceiling() { log.apply(block_of({}, {encoded({"#12", "1000000"})})); }
+  void expect_ok(const LogDriver::Words& words) { EXPECT_EQ(log.run(words), "+OK\r\n"); }
   int refill() {
     expect_ok({"FLUSHALL"});
     int keys = 0;
-    while (keys < 100 && log.run(session, {"SET", "t:" + std::to_string(keys),
-                                           std::string(16'384, 'v')}) == "+OK\r\n")
+    while (keys < 100 &&
+           log.run({"SET", "t:" + std::to_string(keys), std::string(16'384, 'v')}) == "+OK\r\n")
       ++keys;
     return keys;
   }
-  void reload() {
-    Random pieces(1);
-    log.state = load(snapshot_of(log.state, pieces), pieces).value();
-  }
   void upgrade_when_nearly_full() {
     EXPECT_EQ(refill(), by_old_estimate);
-    log.run(session, {"DEL", "t:0"});
-    reload();  // as from an old backup
+    log.run({"DEL", "t:0"});
+    log.reload();  // as from an old backup
     log.feature_level = 12;
     expect_ok({"SET", "t:small", "1"});
     EXPECT_GT(log.state.memory_bytes(), 1'200'000u);
     EXPECT_FALSE(exceeds_maxmemory(log.state));
-    reload();
+    log.reload();
     EXPECT_EQ(refill(), by_old_estimate);
   }
 
-  LogDriver log;
-  SessionId session;
+  SessionDriver log{11};
 };
 
 TEST_F(MemoryCredit, CoversMaxmemoryUntilItIsTurnedOff) {
@@ -70,16 +60,16 @@ TEST_F(MemoryCredit, BecomesAPartOfEachLimitAtLevel19) {
   upgrade_when_nearly_full();
   log.feature_level = 19;
   log.stamp(log.now_ms);
-  reload();
+  log.reload();
   EXPECT_EQ(log.state.settings().memory_credit, 0);
   EXPECT_EQ(refill(), by_old_estimate);
 }
 
 TEST_F(MemoryCredit, CoversTheOldCeilingButNoNewOne) {
-  set_ceiling();
+  log.set_ceiling(1'000'000);
   upgrade_when_nearly_full();
   expect_ok({"#8", "memory-credit", "yes"});
-  set_ceiling();
+  log.set_ceiling(1'000'000);
   EXPECT_EQ(refill(), by_true_estimate);
 }
 

@@ -25,25 +25,12 @@ class MemoryLimits : public ::testing::Test {
   void set_maxmemory(uint64_t bytes) {
     ASSERT_EQ(run({"#8", "maxmemory", std::to_string(bytes)}), "+OK\r\n");
   }
-  void set_ceiling(uint64_t bytes) {
-    log.apply(block_of({}, {encoded({"#12", std::to_string(bytes)})}));
-  }
-  std::string transaction(const std::vector<Words>& commands) {
-    std::string queued;
-    for (const Words& words : commands) queued += encoded(words);
-    return run({"#5", encode_guards({}), queued});
-  }
   // All in one entry. Returns how many were answered OOM.
   size_t refused_of_pipeline(const std::vector<Words>& commands) {
     std::vector<std::string> block;
     block.reserve(commands.size());
     for (const Words& words : commands) block.push_back(encoded(words));
-    const uint64_t last = log.last(session);
-    log.apply(
-        block_of({.session = session, .first_number = last + 1, .acknowledged = last}, block));
-    return static_cast<size_t>(std::ranges::count_if(log.effects.replies, [](const auto& one) {
-      return one.reply.view().starts_with("-OOM ");
-    }));
+    return log.run_together(block, "-OOM ");
   }
   // Each makes a key of 1 MiB from a few bytes.
   static std::vector<Words> bitmaps(int count) {
@@ -55,8 +42,8 @@ class MemoryLimits : public ::testing::Test {
   }
   uint64_t counted() const { return counted_bytes(log.state.data()); }
 
-  LogDriver log;
-  SessionId session = log.open(1);
+  SessionDriver log;
+  SessionId& session = log.session;
 };
 
 TEST_F(MemoryLimits, APipelineIsRefusedFromTheCommandThatFindsTheLimitExceeded) {
@@ -68,32 +55,30 @@ TEST_F(MemoryLimits, APipelineIsRefusedFromTheCommandThatFindsTheLimitExceeded) 
 }
 
 TEST(MemoryLimitsOfLevel4, AreThoseOfTheLeadersDecisionAlone) {
-  LogDriver log;
-  log.feature_level = 4;
-  const SessionId session = log.open(1);
-  log.run(session, {"#8", "maxmemory", "2000"});
-  log.apply(block_of({}, {encoded({"#12", "2000"})}));
+  SessionDriver log(4);
+  log.run({"#8", "maxmemory", "2000"});
+  log.set_ceiling(2'000);
   EXPECT_EQ(log.state.settings().memory_ceiling, 0u);
   for (const char* key : {"a", "b", "c"})
-    EXPECT_EQ(log.run(session, {"SETBIT", key, "100000", "1"}), ":0\r\n");
+    EXPECT_EQ(log.run({"SETBIT", key, "100000", "1"}), ":0\r\n");
 }
 
 TEST_F(MemoryLimits, ATransactionMayFinishBeyondTheLimitButNotGrowWithoutBound) {
   set_maxmemory(4 * mib);
-  EXPECT_THAT(transaction(bitmaps(32)), HasSubstr(":0\r\n-OOM command not allowed"));
+  EXPECT_THAT(log.exec(bitmaps(32)), HasSubstr(":0\r\n-OOM command not allowed"));
   EXPECT_LT(counted(), 7 * mib);
-  EXPECT_THAT(transaction({{"SET", "a", "1"}}), StartsWith("-EXECABORT"));
+  EXPECT_THAT(log.exec({{"SET", "a", "1"}}), StartsWith("-EXECABORT"));
 
   run({"FLUSHALL"});
   set_maxmemory(counted() + 10);
-  EXPECT_EQ(transaction({{"SET", "a", "1"}, {"SET", "b", "1"}}), "*2\r\n+OK\r\n+OK\r\n");
+  EXPECT_EQ(log.exec({{"SET", "a", "1"}, {"SET", "b", "1"}}), "*2\r\n+OK\r\n+OK\r\n");
 }
 
 TEST_F(MemoryLimits, ATransactionThatRollsBackLeavesNothing) {
   set_maxmemory(4 * mib);
   std::vector<Words> commands = bitmaps(32);
   commands.insert(commands.begin(), {"ONERROR", "ROLLBACK"});
-  EXPECT_THAT(transaction(commands), HasSubstr("failed: OOM"));
+  EXPECT_THAT(log.exec(commands), HasSubstr("failed: OOM"));
   EXPECT_EQ(log.state.keys(), 0u);
 }
 
@@ -107,9 +92,8 @@ TEST_F(MemoryLimits, AScriptThatOutgrowsTheLimitIsUndoneEvenIfItCatchesErrors) {
 }
 
 TEST_F(MemoryLimits, TheCeilingHoldsWithoutMaxmemoryAndComesThroughASnapshot) {
-  set_ceiling(8 * mib);
-  Random random(1);
-  log.state = *load(snapshot_of(log.state, random), random);
+  log.set_ceiling(8 * mib);
+  log.reload();
   EXPECT_EQ(refused_of_pipeline(bitmaps(32)), 25u);  // each takes a size class of 1.25 MiB
   EXPECT_THAT(run({"ONCE", "c", "1", "SET", "a", "1"}), HasSubstr("memory ceiling"));
   EXPECT_EQ(run({"DEL", "k0"}), ":1\r\n");
@@ -117,7 +101,7 @@ TEST_F(MemoryLimits, TheCeilingHoldsWithoutMaxmemoryAndComesThroughASnapshot) {
 }
 
 TEST_F(MemoryLimits, WritesThatOutrunEvictionArePostponedWhileKeysCanBeEvicted) {
-  set_ceiling(8 * mib);
+  log.set_ceiling(8 * mib);
   run({"#8", "maxmemory", "8mb", "maxmemory-policy", "volatile-lru"});
   run({"SET", "evictable", "v", "PX", "5000"});
   EXPECT_EQ(refused_of_pipeline(bitmaps(32)), 0u);
@@ -130,10 +114,9 @@ TEST_F(MemoryLimits, WritesThatOutrunEvictionArePostponedWhileKeysCanBeEvicted) 
 }
 
 TEST_F(MemoryLimits, BelowLevel12WritesThatOutrunEvictionEndAtTheCeiling) {
-  log.state = State();
-  log.feature_level = 11;
-  session = log.open(1);
-  set_ceiling(8 * mib);
+  log = SessionDriver(11);
+  log.acknowledge_all = true;
+  log.set_ceiling(8 * mib);
   run({"#8", "maxmemory", "2mb", "maxmemory-policy", "allkeys-lru"});
   EXPECT_EQ(refused_of_pipeline(bitmaps(6)), 0u);
   EXPECT_GT(refused_of_pipeline(bitmaps(32)), 0u);
@@ -141,7 +124,7 @@ TEST_F(MemoryLimits, BelowLevel12WritesThatOutrunEvictionEndAtTheCeiling) {
 }
 
 TEST_F(MemoryLimits, OneCommandMayNotAddMoreThanThereIsRoomFor) {
-  set_ceiling(8 * mib);
+  log.set_ceiling(8 * mib);
   for (int i = 0; i < 7; ++i)
     run({"SADD", "s", std::string(mib - 100, static_cast<char>('a' + i))});
   EXPECT_THAT(run({"COPY", "s", "t"}), StartsWith("-OOM "));
@@ -152,22 +135,22 @@ TEST_F(MemoryLimits, OneCommandMayNotAddMoreThanThereIsRoomFor) {
 }
 
 TEST_F(MemoryLimits, ATooLargeReplyIsRefusedAloneAndTheRestOfItsTransactionIsAnswered) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   run({"SADD", "s", std::string(mib, 'm')});
   run({"SET", "big", std::string(3 * mib, 'v')});
   const std::string refused =
       "-ERR the reply is too large: more than [0-9]+ bytes. Nothing was changed[^\r]*\r\n";
   for (const char* count : {"-100000", "-9223372036854775807"}) {
-    EXPECT_THAT(transaction({{"SET", "a", "1"}, {"SRANDMEMBER", "s", count}, {"INCR", "a"}}),
+    EXPECT_THAT(log.exec({{"SET", "a", "1"}, {"SRANDMEMBER", "s", count}, {"INCR", "a"}}),
                 ::testing::MatchesRegex("\\*3\r\n\\+OK\r\n" + refused + ":2\r\n"));
   }
-  const std::string reply = transaction({{"GET", "big"}, {"GET", "big"}, {"INCR", "a"}});
+  const std::string reply = log.exec({{"GET", "big"}, {"GET", "big"}, {"INCR", "a"}});
   EXPECT_THAT(reply.substr(3 * mib), HasSubstr("v\r\n-ERR the reply is too large"));
   EXPECT_TRUE(reply.ends_with(":3\r\n"));
 }
 
 TEST_F(MemoryLimits, APopWhoseReplyIsTooLargeTakesNothing) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   for (int i = 0; i < 5; ++i) run({"RPUSH", "l", std::string(mib, 'e')});
   const Revision revision = log.state.revision();
   for (const Words& pop :
@@ -179,7 +162,7 @@ TEST_F(MemoryLimits, APopWhoseReplyIsTooLargeTakesNothing) {
 }
 
 TEST_F(MemoryLimits, OneWriteThatWakesManyReadersKeepsABoundedSumOfReplies) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   log.acknowledge_all = false;
   for (int i = 0; i < 100; ++i) run({"XREAD", "BLOCK", "0", "STREAMS", "x", "$"});
   run({"XADD", "x", "*", "f", std::string(mib, 'v')});
@@ -188,13 +171,12 @@ TEST_F(MemoryLimits, OneWriteThatWakesManyReadersKeepsABoundedSumOfReplies) {
 }
 
 TEST_F(MemoryLimits, LateRepliesDoNotHoldUpTheirSession) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   const SessionId other = log.open(2);
   for (int round = 0; round < 4; ++round) {
     run({"BLPOP", "q", "0"});
     log.run(other, {"RPUSH", "q", std::string(3 * mib, 'e')});
-    Random random(1);
-    if (round == 1) log.state = *load(snapshot_of(log.state, random), random);
+    if (round == 1) log.reload();
     EXPECT_FALSE(log.state.session(session)->replies_full);
     ASSERT_EQ(run({"SET", "a", "1"}), "+OK\r\n");
     EXPECT_LT(log.state.session(session)->kept_bytes, 4 * mib);
@@ -205,20 +187,20 @@ TEST_F(MemoryLimits, LateRepliesDoNotHoldUpTheirSession) {
 }
 
 TEST_F(MemoryLimits, AGroupWhoseReplyIsTooLargeIsDeliveredNothing) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   for (int i = 0; i < 5; ++i) run({"XADD", "s", "*", "f", std::string(mib, 'v')});
   run({"XGROUP", "CREATE", "s", "g", "0"});
   const uint64_t keys_before = log.state.data().keyspace.digest();
   const Words read{"XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "s", ">"};
   EXPECT_THAT(run(read), HasSubstr("Nothing was changed"));
-  EXPECT_THAT(transaction({read}), HasSubstr("Nothing was changed"));
+  EXPECT_THAT(log.exec({read}), HasSubstr("Nothing was changed"));
   EXPECT_THAT(run({"EVAL", "redis.pcall('xreadgroup','group','g','c','streams','s','>')", "0"}),
               HasSubstr("undone"));
   EXPECT_EQ(log.state.data().keyspace.digest(), keys_before);
 }
 
 TEST_F(MemoryLimits, FieldNamesCountForEachEntryThatAGroupIsDelivered) {
-  set_ceiling(mib);
+  log.set_ceiling(mib);
   for (int i = 0; i < 300; ++i) run({"XADD", "s", "*", std::string(1'000, 'f'), "v"});
   ASSERT_LT(log.state.memory_bytes(), 20'000u);
   run({"XGROUP", "CREATE", "s", "g", "0"});
@@ -227,7 +209,7 @@ TEST_F(MemoryLimits, FieldNamesCountForEachEntryThatAGroupIsDelivered) {
 }
 
 TEST_F(MemoryLimits, AWokenConsumerWhoseReplyIsTooLargeCanAskAgain) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   const auto read = [](const std::string& group) {
     return Words{"XREADGROUP", "GROUP", group, "c", "BLOCK", "0", "NOACK", "STREAMS", "s", ">"};
   };
@@ -242,35 +224,35 @@ TEST_F(MemoryLimits, AWokenConsumerWhoseReplyIsTooLargeCanAskAgain) {
 }
 
 TEST_F(MemoryLimits, AScriptWhoseReplyDoesNotFitItsTransactionIsUndone) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   run({"SET", "big", std::string(3 * mib, 'v')});
   const std::string reply =
-      transaction({{"GET", "big"}, {"EVAL", "return redis.call('getdel','big')", "0"}});
+      log.exec({{"GET", "big"}, {"EVAL", "return redis.call('getdel','big')", "0"}});
   EXPECT_THAT(reply.substr(3 * mib), HasSubstr("Nothing was changed"));
   EXPECT_EQ(run({"EXISTS", "big"}), ":1\r\n");
 }
 
 TEST_F(MemoryLimits, ALongTransactionHasRoomForLargeReplies) {
-  set_ceiling(mib);
+  log.set_ceiling(mib);
   const std::string value(20'000, 'v');
   run({"SET", "k", value});
   std::vector<Words> commands(1'100, {"SET", "a", "1"});
   commands.front() = {"GET", "k"};
-  EXPECT_TRUE(transaction(commands).starts_with("*1100\r\n" + bulk(value)));
+  EXPECT_TRUE(log.exec(commands).starts_with("*1100\r\n" + bulk(value)));
 
-  const std::string reply = transaction(std::vector<Words>(800, {"GET", "k"}));
+  const std::string reply = log.exec(std::vector<Words>(800, {"GET", "k"}));
   EXPECT_TRUE(reply.starts_with("*800\r\n" + bulk(value)));
   EXPECT_TRUE(reply.ends_with("ask for less at a time\r\n"));
 }
 
 TEST_F(MemoryLimits, ALongTransactionLosesNoElementThatItPopped) {
-  set_ceiling(mib);
+  log.set_ceiling(mib);
   constexpr size_t elements = 400;
   const std::string element(1'000, 'e');
   for (const size_t pops : {500, 900, 1'500, 2'500, 6'000}) {
     run({"DEL", "l"});
     for (size_t i = 0; i < elements; ++i) run({"RPUSH", "l", element});
-    const std::string reply = transaction(std::vector<Words>(pops, {"LPOP", "l"}));
+    const std::string reply = log.exec(std::vector<Words>(pops, {"LPOP", "l"}));
     const size_t received = static_cast<size_t>(std::ranges::count(reply, '$'));
     EXPECT_EQ(run({"LLEN", "l"}), ":" + std::to_string(elements - received) + "\r\n") << pops;
     EXPECT_TRUE(reply[0] == '*' || reply.find("Nothing was changed") != reply.npos) << reply;
@@ -278,34 +260,34 @@ TEST_F(MemoryLimits, ALongTransactionLosesNoElementThatItPopped) {
 }
 
 TEST_F(MemoryLimits, ManyFencesStayWithinTheirShareOfASmallLimit) {
-  set_ceiling(2 * mib);
+  log.set_ceiling(2 * mib);
   for (int i = 0; i < 20'000; ++i) run({"FENCE", "r:" + std::to_string(i), "1", "SET", "k", "v"});
   EXPECT_GT(counted_table_bytes(log.state.data()), 0u);
   EXPECT_LE(counted_table_bytes(log.state.data()), 2 * mib / 8);
 }
 
 TEST_F(MemoryLimits, WhatOneEntryMakesAndDropsDoesNotPileUp) {
-  set_ceiling(8 * mib);
+  log.set_ceiling(8 * mib);
   Words members{"SADD", "s"};
   for (int i = 0; i < 20'000; ++i) members.push_back(std::to_string(i) + std::string(50, 'm'));
   run(members);
   reclaim_all();
-  transaction(std::vector<Words>(20, {"SINTERCARD", "1", "s"}));
+  log.exec(std::vector<Words>(20, {"SINTERCARD", "1", "s"}));
   EXPECT_EQ(reclaim_backlog(), 0u);
 
   run({"SUNIONSTORE", "t", "s"});
-  transaction({{"DEL", "t"}});
+  log.exec({{"DEL", "t"}});
   const size_t of_one_set = reclaim_backlog();
   EXPECT_GT(of_one_set, 0u);
   std::vector<Words> commands;
   for (int i = 0; i < 20; ++i)
     commands.insert(commands.end(), {{"SUNIONSTORE", "t", "s"}, {"DEL", "t"}});
-  transaction(commands);
+  log.exec(commands);
   EXPECT_LE(reclaim_backlog(), 2 * of_one_set);
 }
 
 TEST_F(MemoryLimits, LargeRequestsWaitOnlyWhileThereIsRoomForThem) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   const Words large{"BLPOP", std::string(mib / 2, 'k'), "0"};
   for (int i = 0; i < 3; ++i) EXPECT_EQ(run(large), "");
   EXPECT_THAT(run(large), StartsWith("-OOM "));
@@ -313,7 +295,7 @@ TEST_F(MemoryLimits, LargeRequestsWaitOnlyWhileThereIsRoomForThem) {
 }
 
 TEST_F(MemoryLimits, TheRepliesThatOnceKeepsFitTheCeiling) {
-  set_ceiling(32 * mib);
+  log.set_ceiling(32 * mib);
   run({"SET", "k", std::string(mib, 'v')});
   for (int i = 0; i < 20; ++i) run({"ONCE", std::to_string(i), "1", "GET", "k"});
   EXPECT_THAT(run({"ONCE", "0", "1", "GET", "k"}).substr(0, 20), StartsWith("-ONCEEXPIRED"));
@@ -321,7 +303,7 @@ TEST_F(MemoryLimits, TheRepliesThatOnceKeepsFitTheCeiling) {
 }
 
 TEST_F(MemoryLimits, AScriptMayNotPublishWithoutBound) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   const std::string script = "for i=1,tonumber(ARGV[1]) do redis.call('publish','c',ARGV[2]) end";
   EXPECT_THAT(run({"EVAL", script, "0", "1000", std::string(100'000, 'm')}), StartsWith("-OOM "));
   EXPECT_TRUE(log.effects.published.empty());
@@ -330,12 +312,12 @@ TEST_F(MemoryLimits, AScriptMayNotPublishWithoutBound) {
 }
 
 TEST_F(MemoryLimits, TheMessagesOfAnUndoneScriptDoNotCountAgainstTheNextOne) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   std::vector<Words> commands(8, {"PUBLISH", "c", "m"});
   commands.front() = {"EVAL", "for i=1,9 do redis.call('publish','c',ARGV[1]) end", "0",
                       std::string(mib, 'm')};
   commands.back() = {"EVAL", "redis.call('publish','c','m') return 77", "0"};
-  const std::string reply = transaction(commands);
+  const std::string reply = log.exec(commands);
   EXPECT_THAT(reply, StartsWith("*8\r\n-OOM too many messages"));
   EXPECT_TRUE(reply.ends_with(":77\r\n")) << reply;
 }
@@ -356,7 +338,7 @@ TEST_F(MemoryLimits, OneClientsLargeReplyLeavesThoseThatOnceKeepsForOthers) {
 }
 
 TEST_F(MemoryLimits, TheTablesOfOnceAndFenceCountAndCannotGrowBeyondTheWorkingMemory) {
-  set_ceiling(2 * mib);
+  log.set_ceiling(2 * mib);
   const StateData& data = log.state.data();
   const auto all_bytes = [&] {
     return data.keyspace.memory_bytes() + data.once.memory_bytes() + data.fences.memory_bytes();
@@ -382,14 +364,14 @@ TEST_F(MemoryLimits, TheTablesOfOnceAndFenceCountAndCannotGrowBeyondTheWorkingMe
 }
 
 TEST_F(MemoryLimits, TheSubscribedNamesOfAllNodesFitTheWorkingMemory) {
-  set_ceiling(16 * mib);
+  log.set_ceiling(16 * mib);
   const SessionId other = log.open(2);
   const std::string a(3 * mib, 'a'), b(mib / 2, 'b');
   EXPECT_NE(run({"#17", "begin", "0", "1", a, "0", "1", "c"}), ":0\r\n");
   EXPECT_NE(log.run(other, {"#17", "begin", "0", "1", b}), ":0\r\n");
   EXPECT_EQ(log.run(other, {"#17", "change", "1", "1", b}), ":0\r\n");
   EXPECT_LT(log.state.subscriber_counts().memory_bytes(), 3 * mib + 1'000);
-  set_ceiling(8 * mib);
+  log.set_ceiling(8 * mib);
   EXPECT_NE(run({"#17", "change", "0", "0", "c"}), ":0\r\n") << "they may always shrink";
 }
 
@@ -408,15 +390,11 @@ TEST_F(MemoryLimits, AScriptPaysOnlyForThePendingEntriesThatItLooksAt) {
 
 // Entries are refused by these numbers, and scripts pay by them and can store them.
 TEST(MemoryEstimate, OfEachTypeNeverChanges) {
-  LogDriver log;
-  log.feature_level = 11;  // tests/limits/estimate_test.cc has the numbers of later levels
-  const SessionId session = log.open(1);
+  SessionDriver log(11);  // tests/limits/estimate_test.cc has the numbers of later levels
   const auto add = [&](const Words& words) {
     const auto before = static_cast<int64_t>(log.state.memory_bytes());
-    EXPECT_THAT(log.run(session, words), Not(StartsWith("-")));
-    Random random(1);
-    EXPECT_EQ(load(snapshot_of(log.state, random), random)->memory_bytes(),
-              log.state.memory_bytes());
+    EXPECT_THAT(log.run(words), Not(StartsWith("-")));
+    EXPECT_EQ(log.reloaded().memory_bytes(), log.state.memory_bytes());
     return static_cast<int64_t>(log.state.memory_bytes()) - before;
   };
   const std::string text_15(15, 't'), text_16(16, 't'), text_200(200, 't');

@@ -42,7 +42,7 @@ class ManyNames : public testing::Test {
  protected:
   ManyNames() { log.acknowledge_all = true; }
 
-  std::string run(const Words& words) { return log.run(session, words); }
+  std::string run(const Words& words) { return log.run(words); }
   std::string once(const std::string& client, uint64_t number = 1) {
     return run({"once", client, std::to_string(number), "incr", "paid"});
   }
@@ -59,32 +59,23 @@ class ManyNames : public testing::Test {
         commands.push_back(
             encoded({command, "name:" + number, command == "once" ? "1" : number, "exists", "k"}));
       }
-      const uint64_t last = log.last(session);
-      log.apply(
-          block_of({.session = session, .first_number = last + 1, .acknowledged = last}, commands));
+      errors += log.run_together(commands);
       EXPECT_EQ(log.effects.replies.size(), commands.size());
-      for (const SessionReply& reply : log.effects.replies) errors += reply.reply.view()[0] == '-';
     }
     return errors;
   }
   void go_through_a_snapshot() {
-    Random random(1);
-    auto loaded = load(snapshot_of(log.state, random), random);
-    ASSERT_TRUE(loaded) << loaded.error().message;
-    EXPECT_EQ(loaded->digest(), log.state.digest());
-    EXPECT_EQ(loaded->data().once.memory_bytes(), log.state.data().once.memory_bytes());
-    EXPECT_EQ(loaded->data().fences.memory_bytes(), log.state.data().fences.memory_bytes());
-    log.state = *std::move(loaded);
+    State loaded = log.reloaded();
+    EXPECT_EQ(loaded.data().once.memory_bytes(), log.state.data().once.memory_bytes());
+    EXPECT_EQ(loaded.data().fences.memory_bytes(), log.state.data().fences.memory_bytes());
+    log.state = std::move(loaded);
   }
   void begin_at_level(uint16_t level) {
-    log = {};
+    log = SessionDriver(level);
     log.acknowledge_all = true;
-    log.feature_level = level;
-    session = log.open(1);
   }
 
-  LogDriver log;
-  SessionId session = log.open(1);
+  SessionDriver log;
   uint64_t names = 0;
 };
 
@@ -206,9 +197,7 @@ TEST_F(ManyNames, ExpiredKeysDoNotPileUpUnderASteadyLoad) {
       std::vector<std::string> commands;
       while (commands.size() < 1'000)
         commands.push_back(encoded({"set", "lock:" + std::to_string(++names), "me", "px", "2"}));
-      const uint64_t last = log.last(session);
-      log.apply(
-          block_of({.session = session, .first_number = last + 1, .acknowledged = last}, commands));
+      log.run_together(commands);
     }
     EXPECT_EQ(log.state.data().keyspace.records(0), level == 5 ? 2'000u : 20'000u - 18 * 64);
   }

@@ -57,12 +57,9 @@ TEST_F(Subscribers, AMalformedReportLeavesNoCounts) {
 }
 
 TEST(SubscribersAtLevel4, AreNotCounted) {
-  LogDriver log;
-  log.feature_level = 4;
-  const SessionId session = log.open(1);
-  EXPECT_EQ(log.run(session, {"#17", "begin", "0", "1", "c"}),
-            "-ERR unknown command number 17\r\n");
-  EXPECT_EQ(log.run(session, {"PUBLISH", "c", "m"}), ":0\r\n");
+  SessionDriver log(4);
+  EXPECT_EQ(log.run({"#17", "begin", "0", "1", "c"}), "-ERR unknown command number 17\r\n");
+  EXPECT_EQ(log.run({"PUBLISH", "c", "m"}), ":0\r\n");
 }
 
 TEST_F(Subscribers, SurviveASnapshotAndAreInTheDigest) {
@@ -71,18 +68,15 @@ TEST_F(Subscribers, SurviveASnapshotAndAreInTheDigest) {
   run(one, {"#17", "begin"});
   State other = state;
   run(two, report);
-  Random random(1);
-  const auto loaded = load(snapshot_of(state, random), random);
-  ASSERT_TRUE(loaded) << loaded.error().message;
-  EXPECT_EQ(loaded->digest(), state.digest());
-  EXPECT_EQ(loaded->subscriber_counts().memory_bytes(), state.subscriber_counts().memory_bytes());
-  state = *loaded;
+  const State loaded = reloaded();
+  EXPECT_EQ(loaded.subscriber_counts().memory_bytes(), state.subscriber_counts().memory_bytes());
+  state = loaded;
   EXPECT_EQ(publish("c8999"), number(1));
   EXPECT_EQ(publish(std::string(70'000, 'x')), number(2));
   report[3] = "3";
   state = std::move(other);
   run(two, report);
-  EXPECT_NE(loaded->digest(), state.digest());
+  EXPECT_NE(loaded.digest(), state.digest());
 }
 
 TEST_F(Subscribers, AMatchThatCouldTakeTooLongIsRefused) {

@@ -19,7 +19,7 @@ class TieredLimits : public ::testing::Test {
     log.apply(block_of({}, {encoded({"#12", std::to_string(ceiling)}), encoded({"#1900", "1"})}));
     run({"#8", "maxmemory", "100mb"});
   }
-  std::string run(const LogDriver::Words& words) { return log.run(session, words); }
+  std::string run(const LogDriver::Words& words) { return log.run(words); }
   std::string add(size_t bytes) {
     return run({"set", "k" + std::to_string(++added), std::string(bytes, 'v')});
   }
@@ -36,8 +36,7 @@ class TieredLimits : public ::testing::Test {
   const StateData& data() const { return log.state.data(); }
   uint64_t in_memory() const { return log.state.memory_bytes() - tiered_bytes(data()); }
 
-  LogDriver log;
-  SessionId session = log.open(1);
+  SessionDriver log;
   Evictor evictor{1};
   int added = 0;
 };
@@ -68,7 +67,7 @@ TEST_F(TieredLimits, TheCeilingWarnsBeforeItRefuses) {
 
 TEST_F(TieredLimits, ScriptsAndTablesKeepToTheCeiling) {
   constexpr uint64_t higher = 10 * ceiling;  // leaves a script enough working memory
-  log.apply(block_of({}, {encoded({"#12", std::to_string(higher)})}));
+  log.apply_as_leader({"#12", std::to_string(higher)});
   ASSERT_EQ(run({"set", std::string(higher - ceiling, 'k'), "v"}), "+OK\r\n");
   EXPECT_THAT(
       run({"eval", "local v = ('v'):rep(200) for i = 1, 4000 do redis.call('set', i, v) end", "0"}),

@@ -10,17 +10,12 @@
 
 #include "coterie/base/entry.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/search/words.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/parallel_commit.h"
 
 namespace coterie::state {
 namespace {
-
-std::string upper_of(std::string_view name) {
-  std::string upper(name);
-  for (char& c : upper) c = static_cast<char>(c >= 'a' && c <= 'z' ? c - 32 : c);
-  return upper;
-}
 
 // Names of every form, and more of them than fit into a byte.
 class ManyCommands {
@@ -56,7 +51,7 @@ TEST(CommandTable, FindsNamesInAnyCaseAndNothingElse) {
   for (const CommandDefinition& command : commands.definitions()) {
     const std::string name(command.name);
     EXPECT_EQ(table.find(name), &command);
-    EXPECT_EQ(table.find(upper_of(name)), &command);
+    EXPECT_EQ(table.find(search::upper_case(name)), &command);
     EXPECT_EQ(table.by_number(command.number), &command);
     EXPECT_EQ(table.find(name + '\0'), nullptr);
     for (size_t i = 0; i < name.size(); ++i) {

@@ -1,20 +1,19 @@
 // Keys among the words of commands of every form that Redis has; the specifications are its own.
 #include "coterie/server/state/execution/key_specification.h"
 
-#include <sstream>
 #include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
+
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 namespace {
 
 // The keys in a line of words; "?" when the words do not fit.
 std::string keys_in(std::span<const KeySpecification> specifications, const std::string& line) {
-  std::istringstream in(line);
-  std::vector<std::string> words;
-  for (std::string word; in >> word;) words.push_back(word);
+  const std::vector<std::string> words = words_of(line);
   const std::vector<std::string_view> views(words.begin(), words.end());
   const auto places = find_keys(specifications, views);
   if (!places) return "?";

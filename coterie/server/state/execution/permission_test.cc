@@ -16,21 +16,15 @@
 #include "coterie/server/state/testing/redis_command_maker.h"
 #include "coterie/server/state/testing/redis_data_maker.h"
 #include "coterie/server/state/testing/redis_stream_maker.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 namespace {
 
-std::vector<std::string> words_in(const std::string& line) {
-  std::istringstream in(line);
-  std::vector<std::string> words;
-  for (std::string word; in >> word;) words.push_back(word);
-  return words;
-}
-
 // "OK", or the reason and the object: "key b".
 std::string verdict_of(const std::string& rules, const std::string& request,
                        uint16_t feature_level = feature_level_known) {
-  const std::vector<std::string> texts = words_in(request);
+  const std::vector<std::string> texts = words_of(request);
   const std::vector<std::string_view> words(texts.begin(), texts.end());
   const CommandDefinition& command = *command_table().find(words);
   const Permission permission =

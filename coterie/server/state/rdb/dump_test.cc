@@ -81,9 +81,7 @@ class Dumps : public testing::Test {
  protected:
   Dumps() { log_.acknowledge_all = true; }
 
-  ReplyValue ours(const Words& words) {
-    return ReplyValue::parse(log_.run(session_, words)).as_protocol(2);
-  }
+  ReplyValue ours(const Words& words) { return log_.reply_to(words).as_protocol(2); }
   std::string restore(const std::string& payload) {
     return ours({"RESTORE", "k", "0", payload, "REPLACE"}).text;
   }
@@ -94,8 +92,7 @@ class Dumps : public testing::Test {
     EXPECT_THAT(ours(sample.question).shown(), HasSubstr(sample.answer));
   }
 
-  LogDriver log_;
-  SessionId session_ = log_.open(1);
+  SessionDriver log_;
   Random random_{1};
 };
 
@@ -194,12 +191,8 @@ TEST_F(DumpsBesideRedis, AStreamKeepsItsGroupsAndItsGaps) {
 
 TEST_F(DumpsBesideRedis, EncodingsOfRedis6AreReadAsRedisReadsThem) {
   for (const Sample& sample : older) {
-    rdb::Writer out;
-    out.raw(from_hex(sample.hex));
-    ASSERT_EQ(
-        theirs({"RESTORE", "k", "0", out.take_payload(rdb::version_of_redis_6), "REPLACE"}).text,
-        "OK")
-        << sample.hex;
+    const std::string payload = payload_of(from_hex(sample.hex), rdb::version_of_redis_6);
+    ASSERT_EQ(theirs({"RESTORE", "k", "0", payload, "REPLACE"}).text, "OK") << sample.hex;
     EXPECT_THAT(theirs(sample.question).shown(), HasSubstr(sample.answer));
     expect_understood(sample);
   }
@@ -241,7 +234,7 @@ TEST_F(Dumps, NewerVersionsAndShortBackLengthsBeginWithFeatureLevel5) {
 }
 
 TEST_F(Dumps, TheMemoryLimitIsAskedBeforeAStringIsExpanded) {
-  log_.apply(block_of({}, {encoded({"#12", "1000000"})}));  // the memory ceiling
+  log_.set_ceiling(1'000'000);
   // It announces 200 MB. That its bytes are too few would only show afterwards.
   EXPECT_THAT(restore(payload_of(from_hex("00 c3 02 800bebc200 0061"))), HasSubstr("OOM"));
 }
@@ -283,9 +276,7 @@ TEST_F(Dumps, ADamagedPayloadIsRefusedOrGivesAStateThatASnapshotHolds) {
       }
     }
   }
-  const auto loaded = load(snapshot_of(log_.state, random_), random_);
-  ASSERT_TRUE(loaded) << loaded.error().message;
-  EXPECT_EQ(loaded->digest(), log_.state.digest());
+  log_.reload();
 }
 
 TEST_F(Dumps, WhatNoValueCanBeIsRefusedAndTheOldOneStays) {

@@ -15,15 +15,14 @@ using Words = std::vector<std::string>;
 
 class OnceTest : public testing::Test {
  protected:
-  std::string run(const Words& words) { return log.run(session, words); }
+  std::string run(const Words& words) { return log.run(words); }
   std::string once(const std::string& client, uint64_t number, Words words) {
     words.insert(words.begin(), {"once", client, std::to_string(number)});
     return run(words);
   }
   bool expired(const std::string& reply) { return reply.starts_with("-ONCEEXPIRED"); }
 
-  LogDriver log;
-  SessionId session = log.open(1);
+  SessionDriver log;
 };
 using FenceTest = OnceTest;
 
@@ -91,11 +90,10 @@ TEST_F(OnceTest, OnlyTheHighestNumbersOfAClientAreKept) {
 TEST_F(OnceTest, ANumberAnswersOnlyItsOwnCommandAndSeals) {
   const std::string reused = reply_error(once_reused_error).text();
   EXPECT_EQ(once("c", 1, {"fence", "lock", "1", "incrby", "n", "1"}), ":1\r\n");
-  Random random(1);
-  log.state = load(snapshot_of(log.state, random), random).value();
+  log.reload();
   for (const Words& other : {Words{"incrby", "m", "1"}, {"incrby", "n", "2"}, {"decrby", "n", "1"}})
     EXPECT_EQ(once("c", 1, other), reused);
-  EXPECT_EQ(log.run(session, {"once", "c", "1", "incrby", "n", "1"}, 3), reused);
+  EXPECT_EQ(log.run({"once", "c", "1", "incrby", "n", "1"}, 3), reused);
   EXPECT_EQ(once("c", 1, {"fence", "lock", "2", "INCRBY", "n", "1"}), ":1\r\n");
   EXPECT_EQ(once("c", 1, {"onerror", "rollback"}), ":1\r\n");
   EXPECT_EQ(once("c", 1, {"fcall", "coterie_no_such_function", "0"}), ":1\r\n");
@@ -218,9 +216,7 @@ TEST_F(FenceTest, OnceAroundFenceKeepsTheRefusalToo) {
 }
 
 TEST_F(FenceTest, AFullTableRefusesNewResources) {
-  log = {};
-  log.feature_level = 4;  // later levels have no such limit
-  session = log.open(1);
+  log = SessionDriver(4);  // later levels have no such limit
   for (uint64_t i = 0; i < Limits::fence_resources_max; ++i) {
     log.acknowledge_all = true;
     ASSERT_EQ(run({"fence", "r" + std::to_string(i), "1", "exists", "k"}), ":0\r\n");

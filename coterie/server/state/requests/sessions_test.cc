@@ -116,7 +116,7 @@ TEST(Sessions, MalformedRequestsAboutSessionsChangeNothing) {
                                              {"#2", ""},
                                              {"incr", "n"},
                                              {"#60000"}}) {
-    log.apply(block_of({}, {encoded(words)}));
+    log.apply_as_leader(words);
     EXPECT_TRUE(log.effects.opened.empty());
     EXPECT_TRUE(log.effects.closed.empty());
     EXPECT_TRUE(log.effects.replies.empty());
@@ -128,7 +128,7 @@ TEST(Sessions, MalformedRequestsAboutSessionsChangeNothing) {
 TEST(Sessions, NotMoreThanTheirMostAreOpened) {
   LogDriver log;
   for (uint64_t node = 1; node <= Limits::sessions_max; ++node) log.open(node);
-  log.apply(block_of({}, {encoded({"#1", "99999", "000102030405060708090a0b0c0d0e0f", "1"})}));
+  log.apply_as_leader({"#1", "99999", "000102030405060708090a0b0c0d0e0f", "1"});
   EXPECT_TRUE(log.effects.opened.empty());
   EXPECT_TRUE(log.open(1, 2)) << "one that replaces another is welcome";
 }
@@ -184,15 +184,13 @@ TEST(Sessions, AFullWindowOfBytesStopsTheBlock) {
 }
 
 TEST(Sessions, UnknownCommandsAreAnswered) {
-  LogDriver log;
-  const SessionId session = log.open(1);
-  EXPECT_EQ(log.run(session, {"#60000", "x"}), "-ERR unknown command number 60000\r\n");
-  EXPECT_EQ(log.run(session, {"ping"}).substr(0, 4), "-ERR");
-  EXPECT_EQ(log.run(session, {"get"}), "-ERR wrong number of arguments for 'get' command\r\n");
-  EXPECT_EQ(log.run(session, {"#1", "1", "000102030405060708090a0b0c0d0e0f", "1"}).substr(0, 4),
-            "-ERR");
+  SessionDriver log;
+  EXPECT_EQ(log.run({"#60000", "x"}), "-ERR unknown command number 60000\r\n");
+  EXPECT_EQ(log.run({"ping"}).substr(0, 4), "-ERR");
+  EXPECT_EQ(log.run({"get"}), "-ERR wrong number of arguments for 'get' command\r\n");
+  EXPECT_EQ(log.run({"#1", "1", "000102030405060708090a0b0c0d0e0f", "1"}).substr(0, 4), "-ERR");
   EXPECT_TRUE(log.effects.opened.empty());
-  EXPECT_EQ(log.run(session, {"incr", "n"}), ":1\r\n");
+  EXPECT_EQ(log.run({"incr", "n"}), ":1\r\n");
 }
 
 TEST(Apply, TimeNeverGoesBack) {

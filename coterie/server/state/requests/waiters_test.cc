@@ -18,13 +18,6 @@ std::string popped(std::string_view key, std::string_view element) {
   return "*2\r\n" + bulk(key) + bulk(element);
 }
 
-// A transaction of commands without guards.
-std::string exec(const std::vector<Words>& commands, const std::vector<Guard>& guards = {}) {
-  std::string all;
-  for (const Words& words : commands) all += encoded(words);
-  return encoded({"#5", encode_guards(guards), all});
-}
-
 class WaitersTest : public testing::Test {
  protected:
   std::string kept(SessionId session, uint64_t number) {
@@ -50,8 +43,7 @@ TEST_F(WaitersTest, AreCountedForEachNodeAsTheyComeAndGo) {
   log.run(a, {"XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", "s", ">"});
   log.run(b, {"BLPOP", "k", "0"});
   EXPECT_EQ(counts(1), (Counts{3, 1, 1}));
-  Random random(1);
-  log.state = *load(snapshot_of(log.state, random), random);
+  log.reload();
   EXPECT_EQ(counts(1), (Counts{3, 1, 1}));
   log.run(c, {"RPUSH", "l", "e"});
   log.run(c, {"XADD", "s", "*", "f", "v"});
@@ -105,7 +97,7 @@ TEST_F(WaitersTest, AWaiterOfSeveralKeysLeavesAllLinesWhenServed) {
 // pushed to serves.
 TEST_F(WaitersTest, AfterATransactionTheFirstKeyPushedToServes) {
   EXPECT_EQ(log.run(a, {"blpop", "q1", "q2", "0"}), "");
-  log.run_encoded(c, exec({{"rpush", "q2", "x"}, {"rpush", "q1", "y"}, {"lpush", "q2", "z"}}));
+  log.run(c, words_of_exec({{"rpush", "q2", "x"}, {"rpush", "q1", "y"}, {"lpush", "q2", "z"}}));
   EXPECT_EQ(log.reply_of(a, 1), popped("q2", "z"))
       << "served at the end of the transaction, not within";
   EXPECT_EQ(log.run(c, {"lrange", "q2", "0", "-1"}), "*1\r\n" + bulk("x"));
@@ -113,7 +105,7 @@ TEST_F(WaitersTest, AfterATransactionTheFirstKeyPushedToServes) {
 
 TEST_F(WaitersTest, APushTakenBackWithinTheTransactionServesNobody) {
   EXPECT_EQ(log.run(a, {"blpop", "q", "0"}), "");
-  log.run_encoded(c, exec({{"rpush", "q", "x"}, {"del", "q"}, {"set", "q", "a string"}}));
+  log.run(c, words_of_exec({{"rpush", "q", "x"}, {"del", "q"}, {"set", "q", "a string"}}));
   EXPECT_EQ(log.effects.replies.size(), 1u);
   EXPECT_TRUE(log.state.waiting(a, 1));
   EXPECT_EQ(log.run(c, {"get", "q"}), bulk("a string"));
@@ -123,7 +115,7 @@ TEST_F(WaitersTest, APushTakenBackWithinTheTransactionServesNobody) {
 }
 
 TEST_F(WaitersTest, InATransactionNobodyWaits) {
-  EXPECT_EQ(log.run_encoded(a, exec({{"blpop", "q", "0"}, {"incr", "n"}})), "*2\r\n*-1\r\n:1\r\n");
+  EXPECT_EQ(log.run(a, words_of_exec({{"blpop", "q", "0"}, {"incr", "n"}})), "*2\r\n*-1\r\n:1\r\n");
   EXPECT_FALSE(log.state.waiting(a, 1));
 }
 

@@ -21,12 +21,9 @@ class RedisScripts : public testing::TestWithParam<int> {
     ASSERT_NE(redis_, nullptr);
     redis_->ask({"HELLO", std::to_string(GetParam())});
     driver_.acknowledge_all = true;
-    session_ = driver_.open(1);
   }
 
-  ReplyValue ours(const Words& words) {
-    return ReplyValue::parse(driver_.run(session_, words)).as_protocol(GetParam());
-  }
+  ReplyValue ours(const Words& words) { return driver_.reply_to(words).as_protocol(GetParam()); }
   ReplyValue theirs(const Words& words) { return ReplyValue::parse(redis_->ask(words)); }
   void compare(const std::vector<Words>& commands) {
     const std::vector<std::string> replies = redis_->ask_all(commands);
@@ -39,8 +36,7 @@ class RedisScripts : public testing::TestWithParam<int> {
  private:
   std::unique_ptr<RedisServer> server_;
   std::unique_ptr<RedisConnection> redis_;
-  LogDriver driver_;
-  SessionId session_;
+  SessionDriver driver_;
 };
 
 TEST_P(RedisScripts, RandomCallsOfTheLibraries) {

@@ -23,16 +23,11 @@ std::string sha1_of(std::string_view source) { return std::string(script::Sha1(s
 std::string returning(uint64_t number) { return "return " + std::to_string(number); }
 
 // It begins at feature level 4.
-class ScriptLimits : public testing::Test, protected LogDriver {
+class ScriptLimits : public testing::Test, protected SessionDriver {
  protected:
-  ScriptLimits() {
-    feature_level = 4;
-    acknowledge_all = true;
-    session_ = open(1);
-  }
+  ScriptLimits() : SessionDriver(4) { acknowledge_all = true; }
 
-  std::string ask(const Words& words) { return run(session_, words); }
-  std::string eval(const std::string& source) { return ask({"EVAL", source, "0"}); }
+  std::string eval(const std::string& source) { return run({"EVAL", source, "0"}); }
   bool has(const std::string& source) const {
     return state.data().scripts.find(sha1_of(source)) != nullptr;
   }
@@ -40,40 +35,27 @@ class ScriptLimits : public testing::Test, protected LogDriver {
     feature_level = 5;
     stamp(now_ms);
   }
-  void restart_from_snapshot() {
-    Random random(1);
-    auto loaded = load(snapshot_of(state, random), random);
-    ASSERT_TRUE(loaded) << loaded.error().message;
-    EXPECT_EQ(loaded->digest(), state.digest());
-    state = *std::move(loaded);
-  }
 
-  void set_ceiling(uint64_t bytes) {
-    apply(block_of(
-        {}, {encoded({"#" + std::to_string(number::memory_ceiling), std::to_string(bytes)})}));
-  }
   int64_t steps_max() const { return state.settings().script_steps_max; }
-
-  SessionId session_;
 };
 
 TEST_F(ScriptLimits, ScriptLoadEvictsTheLeastRecentlyUsed) {
   constexpr uint64_t most = ScriptCache::scripts_max;
-  ask({"SCRIPT", "LOAD", "return 'of level 4, unused'"});
-  ask({"SCRIPT", "LOAD", "return 'of level 4'"});
+  run({"SCRIPT", "LOAD", "return 'of level 4, unused'"});
+  run({"SCRIPT", "LOAD", "return 'of level 4'"});
   eval("return 'evaluated'");
   upgrade();
-  for (uint64_t i = 0; i < most - 2; ++i) ask({"SCRIPT", "LOAD", returning(i)});
-  ask({"EVALSHA", sha1_of("return 'of level 4'"), "0"});
-  ask({"EVALSHA", sha1_of(returning(0)), "0"});
-  ask({"SCRIPT", "LOAD", returning(2)});
+  for (uint64_t i = 0; i < most - 2; ++i) run({"SCRIPT", "LOAD", returning(i)});
+  run({"EVALSHA", sha1_of("return 'of level 4'"), "0"});
+  run({"EVALSHA", sha1_of(returning(0)), "0"});
+  run({"SCRIPT", "LOAD", returning(2)});
   eval(returning(3));
-  restart_from_snapshot();
+  reload();
   for (const std::string& next :
        {std::string("return 'of level 4, unused'"), returning(1), returning(4)}) {
     EXPECT_TRUE(has(next)) << next;
-    EXPECT_EQ(ask({"SCRIPT", "LOAD", next + ", 1"}), bulk(sha1_of(next + ", 1")));
-    EXPECT_THAT(ask({"EVALSHA", sha1_of(next), "0"}), StartsWith("-NOSCRIPT")) << next;
+    EXPECT_EQ(run({"SCRIPT", "LOAD", next + ", 1"}), bulk(sha1_of(next + ", 1")));
+    EXPECT_THAT(run({"EVALSHA", sha1_of(next), "0"}), StartsWith("-NOSCRIPT")) << next;
   }
   EXPECT_EQ(state.data().scripts.size(), most + 1);
   EXPECT_TRUE(has("return 'evaluated'") && has("return 'of level 4'"));
@@ -101,8 +83,8 @@ TEST_F(ScriptLimits, CommandsThatStopEarlyCostOnlyWhatTheyHaveDone) {
   eval(
       "for i = 1, 10000 do redis.call('rpush', 'l', i <= 300 and 'x' or i > 9700 and 'y' or i) "
       "redis.call('sadd', 's', i) redis.call('zadd', 'z', i, i) end");
-  ask({"SET", "bits", std::string(100'000, 'a')});
-  ask({"#8", "script-steps-max", "1000000"});
+  run({"SET", "bits", std::string(100'000, 'a')});
+  run({"#8", "script-steps-max", "1000000"});
   const auto often = [&](const std::string& command) {
     return eval("for i = 1, 300 do redis.call(" + command + ") end");
   };
@@ -136,32 +118,32 @@ TEST_F(ScriptLimits, CommandsThatStopEarlyCostOnlyWhatTheyHaveDone) {
 TEST_F(ScriptLimits, TheDefaultBudgetRisesWithLevel5) {
   const std::string long_script = "for i = 1, 60e6 do end";
   EXPECT_THAT(eval(long_script), HasSubstr("budget of 50000000 steps"));
-  EXPECT_THAT(ask({"#8", "script-steps-max", "2000000000"}), HasSubstr("10000 and 1000000000 "));
-  restart_from_snapshot();
+  EXPECT_THAT(run({"#8", "script-steps-max", "2000000000"}), HasSubstr("10000 and 1000000000 "));
+  reload();
   EXPECT_EQ(steps_max(), 50'000'000);
   upgrade();
   EXPECT_EQ(eval(long_script), nothing);
-  restart_from_snapshot();
+  reload();
   EXPECT_EQ(steps_max(), 5'000'000'000);
   for (const int64_t steps : {int64_t{50'000'000}, int64_t{20'000'000'000}}) {
-    EXPECT_EQ(ask({"#8", "script-steps-max", std::to_string(steps)}), "+OK\r\n");
-    restart_from_snapshot();
+    EXPECT_EQ(run({"#8", "script-steps-max", std::to_string(steps)}), "+OK\r\n");
+    reload();
     EXPECT_EQ(steps_max(), steps);
   }
 }
 
 TEST_F(ScriptLimits, ABudgetThatWasSetOutlastsTheUpgrade) {
-  ask({"#8", "script-steps-max", "70000"});
+  run({"#8", "script-steps-max", "70000"});
   upgrade();
   EXPECT_EQ(steps_max(), 70'000);
 }
 
 TEST_F(ScriptLimits, TheOldDefaultStaysWhileANodeIsStartedWithIt) {
-  ask({"#9", "1", "script-steps-max", "50000000"});
+  run({"#9", "1", "script-steps-max", "50000000"});
   upgrade();
-  restart_from_snapshot();
+  reload();
   EXPECT_EQ(steps_max(), 50'000'000);
-  ask({"#9", "1"});
+  run({"#9", "1"});
   EXPECT_EQ(steps_max(), 5'000'000'000);
 }
 
@@ -186,7 +168,7 @@ TEST_F(ScriptLimits, TheHeapAndRepliesFitTheSmallestNode) {
   const std::string hungry = "local s = ('x'):rep(2^21)";
   upgrade();
   EXPECT_EQ(eval(hungry), nothing);
-  ask({"SET", "k", std::string(100'000, 'v')});
+  run({"SET", "k", std::string(100'000, 'v')});
   set_ceiling(4u << 20);
   for (const std::string& source :
        {hungry,
@@ -201,17 +183,17 @@ TEST_F(ScriptLimits, SourcesFitTheSmallestNode) {
   set_ceiling(4u << 20);
   for (uint64_t i = 0; i < 6; ++i) {
     const std::string name = "n" + std::to_string(i);
-    EXPECT_THAT(ask({"FUNCTION", "LOAD",
+    EXPECT_THAT(run({"FUNCTION", "LOAD",
                      "#!lua name=" + name + "\nredis.register_function('" + name +
                          "', function() end)" + comment}),
                 HasSubstr(i < 5 ? name : "at most 524288 bytes together"));
-    EXPECT_THAT(ask({"SCRIPT", "LOAD", returning(i) + comment}), StartsWith("$40"));
+    EXPECT_THAT(run({"SCRIPT", "LOAD", returning(i) + comment}), StartsWith("$40"));
   }
   EXPECT_EQ(state.data().scripts.size(), 2u);
   rdb::Writer payload;  // a library that claims 200 MiB when it is expanded
   for (const int byte : {245, 0xc3, 1, 0x80, 12, 0x80, 0, 0, 0})
     payload.byte(static_cast<uint8_t>(byte));
-  EXPECT_THAT(ask({"FUNCTION", "RESTORE", payload.take_payload(rdb::version_of_redis_7_0)}),
+  EXPECT_THAT(run({"FUNCTION", "RESTORE", payload.take_payload(rdb::version_of_redis_7_0)}),
               HasSubstr("more than 1048576 bytes"));
 }
 
@@ -250,7 +232,7 @@ TEST_F(ScriptLimits, NoticesThatWaitForTheEndOfAScriptAreBounded) {
   EXPECT_EQ(eval(pushes), nothing);
   ASSERT_EQ(run(open(2), {"BLPOP", "elsewhere", "0"}), "");
   EXPECT_THAT(eval(pushes), HasSubstr("bytes of memory"));
-  ask({"#8", "notify-keyspace-events", "Em"});
+  run({"#8", "notify-keyspace-events", "Em"});
   EXPECT_THAT(eval(misses), HasSubstr("bytes of memory"));
 }
 
@@ -259,7 +241,7 @@ TEST_F(ScriptLimits, TheLibrariesOfLevel5AreNotSeenBeforeIt) {
   const std::string arrays =
       "cjson.decode_array_with_array_mt(true) return cjson.encode(cjson.decode('[[],{},[1]]'))";
   const std::string marked = "return cjson.encode(setmetatable({}, {__is_cjson_array = true}))";
-  ask({"FUNCTION", "LOAD",
+  run({"FUNCTION", "LOAD",
        "#!lua name=l\nredis.register_function('f' .. redis.REDIS_VERSION_NUM, function() " +
            arrays + " end)"});
   EXPECT_EQ(eval(version), bulk("7.2.0"));
@@ -271,11 +253,11 @@ TEST_F(ScriptLimits, TheLibrariesOfLevel5AreNotSeenBeforeIt) {
   EXPECT_EQ(eval("local cjson = cjson.new() " + arrays), bulk("[[],{},[1]]"));
   EXPECT_EQ(eval("return cjson.encode(cjson.decode('[]'))"), bulk("{}"));
   EXPECT_EQ(eval(marked), bulk("[]"));
-  EXPECT_EQ(ask({"SCRIPT", "SHOW", sha1_of(marked)}), bulk(marked));
+  EXPECT_EQ(run({"SCRIPT", "SHOW", sha1_of(marked)}), bulk(marked));
   // A library has the same functions, at whichever level a replica loads it.
   script::forget_images();
-  restart_from_snapshot();
-  EXPECT_EQ(ask({"FCALL", "f" + std::to_string(0x070200), "0"}), bulk("[[],{},[1]]"));
+  reload();
+  EXPECT_EQ(run({"FCALL", "f" + std::to_string(0x070200), "0"}), bulk("[[],{},[1]]"));
 }
 
 }  // namespace

@@ -27,20 +27,14 @@ const std::string counter =
 
 std::string sha1_of(std::string_view source) { return std::string(script::Sha1(source).text()); }
 
-class Scripts : public testing::Test, protected LogDriver {
+class Scripts : public testing::Test, protected SessionDriver {
  protected:
-  Scripts() : session_(open(1)) {
+  Scripts() {
     acknowledge_all = true;
-    ask({"#8", "script-steps-max", "1000000", "notify-keyspace-events", "KEAn"});
+    run({"#8", "script-steps-max", "1000000", "notify-keyspace-events", "KEAn"});
   }
 
-  std::string ask(const Words& words) { return run(session_, words); }
-  std::string eval(const std::string& source) { return ask({"EVAL", source, "0"}); }
-  std::string transaction(const std::vector<Words>& commands) {
-    std::string all;
-    for (const Words& words : commands) all += encoded(words);
-    return ask({"#5", encode_guards({}), all});
-  }
+  std::string eval(const std::string& source) { return run({"EVAL", source, "0"}); }
   // All about keys that a later command could notice.
   auto keys() const {
     Digest creations;
@@ -49,14 +43,7 @@ class Scripts : public testing::Test, protected LogDriver {
     return std::tuple(keyspace.digest(), creations.value(), state.revision().value,
                       state.memory_bytes(), state.expiring_in(0), keyspace.next_deadline_ms());
   }
-  State restored() {
-    auto loaded = load(snapshot_of(state, random_), random_);
-    EXPECT_TRUE(loaded) << loaded.error().message;
-    EXPECT_EQ(loaded.value().digest(), state.digest());
-    return *std::move(loaded);
-  }
 
-  SessionId session_;
   Random random_{1};
 };
 
@@ -91,16 +78,16 @@ TEST_F(Scripts, RandomCommandsAreUndoneWithoutATrace) {
     }
     stamp(now_ms + 1);
     const auto before = keys();
-    ASSERT_THAT(ask(calling(commands, too_hungry)), was_undone);
+    ASSERT_THAT(run(calling(commands, too_hungry)), was_undone);
     ASSERT_EQ(keys(), before) << testing::PrintToString(commands);
     ASSERT_TRUE(effects.published.empty());
-    ASSERT_THAT(transaction({{"ONERROR", "ROLLBACK"}, calling(commands, " error()")}),
+    ASSERT_THAT(exec({{"ONERROR", "ROLLBACK"}, calling(commands, " error()")}),
                 StartsWith("-EXECABORT"));
     ASSERT_EQ(keys(), before) << testing::PrintToString(commands);
     ASSERT_TRUE(effects.published.empty());
-    ask(calling(commands, ""));
+    run(calling(commands, ""));
   }
-  EXPECT_GT(restored().revision().value, 300u);
+  EXPECT_GT(reloaded().revision().value, 300u);
 }
 
 TEST_F(Scripts, AnyNumberOfKeysIsUndoneOrKept) {
@@ -113,13 +100,13 @@ TEST_F(Scripts, AnyNumberOfKeysIsUndoneOrKept) {
     EXPECT_EQ(keys(), before);
     EXPECT_TRUE(unchanged(state.data(), absent));
     EXPECT_EQ(eval(script), "_\r\n");
-    EXPECT_EQ(restored().keys(), count - 1);
+    EXPECT_EQ(reloaded().keys(), count - 1);
     EXPECT_FALSE(unchanged(state.data(), absent));
   }
 }
 
 TEST_F(Scripts, ALongStringIsChangedInPlaceAndUndone) {
-  ask({"SET", "s", std::string(2'000, 'a')});
+  run({"SET", "s", std::string(2'000, 'a')});
   const auto address = [&]() -> const void* {
     return state.data().keyspace.find(0, KeyPlace("s"), now_ms)->value.string().data();
   };
@@ -148,7 +135,7 @@ TEST_F(Scripts, ALongStringIsChangedInPlaceAndUndone) {
                                {"FLUSHALL"}};
       commands.push_back(choices[random_.below(std::size(choices))]);
     }
-    ASSERT_THAT(ask(calling(commands, too_hungry)), was_undone);
+    ASSERT_THAT(run(calling(commands, too_hungry)), was_undone);
     ASSERT_EQ(keys(), before) << testing::PrintToString(commands);
   }
 }
@@ -156,7 +143,7 @@ TEST_F(Scripts, ALongStringIsChangedInPlaceAndUndone) {
 TEST_F(Scripts, MembersOfALargeSortedSetAreUndone) {
   eval("for i = 1, 300 do redis.call('zadd', 'z', i, i) end");
   for (const char* last_kept : {"300", "2"}) {  // with two, it is still in its large form
-    ask({"ZREMRANGEBYSCORE", "z", std::string("(") + last_kept, "+inf"});
+    run({"ZREMRANGEBYSCORE", "z", std::string("(") + last_kept, "+inf"});
     const auto before = keys();
     for (int round = 0; round < 150; ++round) {
       std::vector<Words> commands;
@@ -169,7 +156,7 @@ TEST_F(Scripts, MembersOfALargeSortedSetAreUndone) {
         commands.push_back(random_.chance(0.85) ? common[random_.below(3)]
                                                 : rare[random_.below(5)]);
       }
-      ASSERT_THAT(ask(calling(commands, too_hungry)), was_undone);
+      ASSERT_THAT(run(calling(commands, too_hungry)), was_undone);
       ASSERT_EQ(keys(), before) << testing::PrintToString(commands);
     }
   }
@@ -207,8 +194,8 @@ TEST_F(Scripts, CommandsCostWhatTheyGoThrough) {
     EXPECT_THAT(often(command), was_undone) << command;
   const std::string search =
       "for i = 1, 200 do redis.call('georadius', 'g', ARGV[1], 1, 1, 'm', 'count', 1) end";
-  EXPECT_EQ(ask({"EVAL", search, "0", "50"}), "_\r\n");
-  EXPECT_THAT(ask({"EVAL", search, "0", "1"}), was_undone);
+  EXPECT_EQ(run({"EVAL", search, "0", "50"}), "_\r\n");
+  EXPECT_THAT(run({"EVAL", search, "0", "1"}), was_undone);
 }
 
 TEST_F(Scripts, OverrunsLowerTheBudgetForTheRestOfTheirEntry) {
@@ -216,7 +203,7 @@ TEST_F(Scripts, OverrunsLowerTheBudgetForTheRestOfTheirEntry) {
   eval("return 7");
   commands.push_back({"EVAL", "return 7", "0"});
   EXPECT_THAT(
-      transaction(commands),
+      exec(commands),
       testing::AllOf(HasSubstr("of 1000000 steps"), HasSubstr("of 500000 steps, which was lowered"),
                      HasSubstr("of 976 steps"), testing::EndsWith(":7\r\n")));
   EXPECT_THAT(eval(endless), HasSubstr("of 1000000 steps"));
@@ -224,11 +211,11 @@ TEST_F(Scripts, OverrunsLowerTheBudgetForTheRestOfTheirEntry) {
 
 TEST_F(Scripts, AllScriptsOfAnEntryHaveALimitTogether) {
   const std::string source = "for i = 1, 9000 do end return 7";
-  ask({"SCRIPT", "LOAD", source});
-  ask({"#8", "script-steps-max", "10000"});
+  run({"SCRIPT", "LOAD", source});
+  run({"#8", "script-steps-max", "10000"});
   const Words call = {"EVALSHA_RO", sha1_of(source), "0"};
-  EXPECT_THAT(transaction(std::vector(100, call)), testing::EndsWith(":7\r\n"));
-  EXPECT_THAT(transaction(std::vector(120, call)), testing::EndsWith("Send it again\r\n"));
+  EXPECT_THAT(exec(std::vector(100, call)), testing::EndsWith(":7\r\n"));
+  EXPECT_THAT(exec(std::vector(120, call)), testing::EndsWith("Send it again\r\n"));
 }
 
 TEST_F(Scripts, AReplicaFromASnapshotAnswersTheSame) {
@@ -236,14 +223,14 @@ TEST_F(Scripts, AReplicaFromASnapshotAnswersTheSame) {
       "redis.call('sadd', 's', 1, 2, 3) return {gcinfo(), tostring({}), math.random(1e9), "
       "redis.call('spop', 's'), redis.call('time')}";
   const std::string near_budget = "local t = {} for i = 1, ARGV[1] do t[{}] = i .. 'x' end";
-  ask({"FUNCTION", "LOAD", counter});
-  ask({"SCRIPT", "LOAD", curious});
+  run({"FUNCTION", "LOAD", counter});
+  run({"SCRIPT", "LOAD", curious});
   const auto replies = [&](LogDriver& driver) {
-    Words all = {driver.run(session_, {"FCALL", "count", "0"}),
-                 driver.run(session_, {"EVALSHA", sha1_of(curious), "0"})};
+    Words all = {driver.run(session, {"FCALL", "count", "0"}),
+                 driver.run(session, {"EVALSHA", sha1_of(curious), "0"})};
     int fits = 0;  // the most rounds within the budget
     for (int more = 1 << 14; more > 0; more /= 2) {
-      if (driver.run(session_, {"EVAL", near_budget, "0", std::to_string(fits + more)}) == "_\r\n")
+      if (driver.run(session, {"EVAL", near_budget, "0", std::to_string(fits + more)}) == "_\r\n")
         fits += more;
     }
     EXPECT_TRUE(fits > 0 && fits < 30'000) << fits;
@@ -264,15 +251,15 @@ TEST_F(Scripts, AReplicaFromASnapshotAnswersTheSame) {
 TEST_F(Scripts, ReadOnlyVariantsNeedNoEntry) {
   const std::string source = "return {redis.call('get', 'k'), redis.pcall('del', 'k')}",
                     sha1 = sha1_of(source);
-  ask({"SET", "k", "v"});
-  const std::string reply = ask({"EVAL_RO", source, "0"});
+  run({"SET", "k", "v"});
+  const std::string reply = run({"EVAL_RO", source, "0"});
   EXPECT_THAT(reply, StartsWith("*2\r\n" + bulk("v") + "-ERR Write commands are not allowed"));
   const std::string_view args[] = {sha1, "0"};
   EXPECT_EQ(state.read(*find_command("evalsha_ro"), 0, args).view(), reply);
 }
 
 TEST_F(Scripts, SeeOnlyWhatAllReplicasKnow) {
-  ask({"SET", "k", "v"});
+  run({"SET", "k", "v"});
   EXPECT_EQ(eval("return redis.call('info', 'keyspace')"),
             bulk("# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n"));
   for (const std::string command :
@@ -282,8 +269,8 @@ TEST_F(Scripts, SeeOnlyWhatAllReplicasKnow) {
 }
 
 TEST_F(Scripts, OutOfMemoryTheyMayNotBeginToAddData) {
-  ask({"#8", "maxmemory", "1"});
-  apply(block_of({}, {encoded({"#11", "1"})}));
+  run({"#8", "maxmemory", "1"});
+  apply_as_leader({"#11", "1"});
   const std::string add = "return redis.call('incr', 'n')";
   EXPECT_THAT(eval(add), StartsWith("-OOM"));
   EXPECT_THAT(eval("#!lua\nreturn 1"), StartsWith("-OOM"));
@@ -315,7 +302,7 @@ TEST_F(Scripts, AtLevel4TheCacheEvictsTheOldestOfEvalAndKeepsTheLoaded) {
 TEST_F(Scripts, LibrariesAreBounded) {
   for (int i = 0; i <= 16; ++i) {
     const std::string name = "n" + std::to_string(i);
-    EXPECT_THAT(ask({"FUNCTION", "LOAD",
+    EXPECT_THAT(run({"FUNCTION", "LOAD",
                      "#!lua name=" + name + "\nredis.register_function('" + name +
                          "', function() end) --" + std::string(1'000'000, ' ')}),
                 HasSubstr(i < 16 ? name : "make room with FUNCTION DELETE"));
@@ -349,23 +336,20 @@ TEST_F(Scripts, ATransactionIsRolledBackOnlyWhenItAsks) {
                                  {"FUNCTION", "LOAD", counter},
                                  {"SCRIPT", "LOAD", "return 1"},
                                  {"LPUSH", "n", "x"}};
-  EXPECT_THAT(transaction(commands),
+  EXPECT_THAT(exec(commands),
               StartsWith("-EXECABORT Transaction rolled back because command 4 failed: WRONGTYPE"));
   const StateData& data = state.data();
   EXPECT_EQ(state.keys() + data.fences.size() + data.scripts.size() + data.libraries.size(), 0u);
   commands.pop_back();
-  EXPECT_THAT(transaction(commands), StartsWith("*4\r\n+OK\r\n:1\r\n" + bulk("counter")));
-  EXPECT_THAT(transaction({{"INCR", "n"}, {"LPUSH", "n", "x"}}),
-              StartsWith("*2\r\n:2\r\n-WRONGTYPE"));
-  EXPECT_EQ(ask({"GET", "n"}), bulk("2"));
+  EXPECT_THAT(exec(commands), StartsWith("*4\r\n+OK\r\n:1\r\n" + bulk("counter")));
+  EXPECT_THAT(exec({{"INCR", "n"}, {"LPUSH", "n", "x"}}), StartsWith("*2\r\n:2\r\n-WRONGTYPE"));
+  EXPECT_EQ(run({"GET", "n"}), bulk("2"));
 }
 
 TEST(ScriptsBeforeLevel4, AreUnknown) {
-  LogDriver driver;
-  driver.feature_level = 3;
-  const SessionId session = driver.open(1);
-  EXPECT_EQ(driver.run(session, {"EVAL", "return 1", "0"}), "-ERR unknown command number 1300\r\n");
-  EXPECT_EQ(driver.run(session, {"#5", encode_guards({}), encoded({"ONERROR", "ROLLBACK"})}),
+  SessionDriver driver(3);
+  EXPECT_EQ(driver.run({"EVAL", "return 1", "0"}), "-ERR unknown command number 1300\r\n");
+  EXPECT_EQ(driver.run(words_of_exec({{"ONERROR", "ROLLBACK"}})),
             "*1\r\n-ERR unknown command number 1340\r\n");
 }
 

@@ -152,7 +152,7 @@ class LargeValues {
 
   explicit LargeValues(uint64_t seed) : random_(seed) { driver.acknowledge_all = true; }
 
-  void run(const Words& words) { driver.run(session_, words); }
+  void run(const Words& words) { driver.run(words); }
   const Keyspace& keyspace() const { return driver.state.data().keyspace; }
   void fill(const std::string& command, const std::string& key, uint64_t elements) {
     Words words{command, key};
@@ -186,7 +186,7 @@ class LargeValues {
                 {"hpersist", key, "fields", "3", name(), name(), name()}}));
   }
 
-  LogDriver driver;
+  SessionDriver driver;
 
  private:
   std::string number(uint64_t below) { return std::to_string(random_.below(below)); }
@@ -233,7 +233,6 @@ class LargeValues {
   }
 
   Random random_;
-  SessionId session_ = driver.open(1);
 };
 
 TEST(SlotImport, FollowsLargeValuesOfEveryTypeExactly) {

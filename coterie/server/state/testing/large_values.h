@@ -1,12 +1,11 @@
 // For tests: random commands that grow and change one value of each type.
 #pragma once
 
-#include <iterator>
-#include <sstream>
 #include <string>
 #include <vector>
 
 #include "coterie/base/random.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 
@@ -51,8 +50,7 @@ inline std::vector<std::string> words_of_pattern(const std::string& pattern, Ran
     line += pattern.substr(dots + 3);
   for (const char one : line)
     filled += one == '#' ? std::to_string(random.below(900)) : std::string(1, one);
-  std::istringstream words(filled);
-  return {std::istream_iterator<std::string>(words), {}};
+  return words_of(filled);
 }
 
 }  // namespace coterie::state

@@ -19,11 +19,13 @@
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/testing/checked_keys.h"
+#include "coterie/server/state/testing/reply_value.h"
 
 namespace coterie::state {
 
 // The command that words mean, encoded. The first word is a name, or #N for the number N.
-inline std::string encoded(const std::vector<std::string>& words, uint8_t db = 0) {
+inline std::string encoded(const std::vector<std::string>& words, uint8_t db = 0,
+                           Caller caller = {}) {
   uint16_t number = 0;
   size_t name_words = 1;
   const std::vector<std::string_view> all(words.begin(), words.end());
@@ -38,8 +40,16 @@ inline std::string encoded(const std::vector<std::string>& words, uint8_t db = 0
     }
   }
   PayloadBuilder out;
-  encode_command(out, number, db, std::span(all).subspan(name_words));
+  encode_command(out, number, db, std::span(all).subspan(name_words), caller);
   return std::string(out.view());
+}
+
+// The words of EXEC for these commands.
+inline std::vector<std::string> words_of_exec(const std::vector<std::vector<std::string>>& commands,
+                                              const std::vector<Guard>& guards = {}) {
+  std::string all;
+  for (const auto& words : commands) all += encoded(words);
+  return {"#5", encode_guards(guards), all};
 }
 
 // A block of commands that are encoded already.
@@ -67,6 +77,25 @@ inline Entry entry_of(uint64_t index, int64_t stamp_ms, std::string_view body,
                     body);
 }
 
+// The whole snapshot of a state, in pieces of random sizes.
+inline std::string snapshot_of(const State& state, Random& random) {
+  SnapshotSource source(state);
+  std::string all;
+  while (auto piece = source.next(1 + random.below(5'000))) all += piece->view();
+  return all;
+}
+
+inline Result<State> load(std::string_view snapshot, Random& random) {
+  SnapshotLoader loader;
+  while (!snapshot.empty()) {
+    const size_t count = std::min<size_t>(snapshot.size(), 1 + random.below(9'000));
+    if (auto fed = loader.feed(snapshot.substr(0, count)); !fed)
+      return std::unexpected(fed.error());
+    snapshot.remove_prefix(count);
+  }
+  return loader.finish();
+}
+
 class LogDriver {
  public:
   using Words = std::vector<std::string>;
@@ -87,15 +116,17 @@ class LogDriver {
     apply("", EntryKind::stamp);
   }
 
+  // A command outside of any session.
+  void apply_as_leader(const Words& words) { apply(block_of({}, {encoded(words)})); }
+  void set_ceiling(uint64_t bytes) { apply_as_leader({"#12", std::to_string(bytes)}); }
+
   SessionId open(uint64_t node, uint64_t nonce = 1) {
-    apply(block_of({}, {encoded({"#1", std::to_string(node), "000000000000000000000000000000aa",
-                                 std::to_string(nonce)})}));
+    apply_as_leader(
+        {"#1", std::to_string(node), "000000000000000000000000000000aa", std::to_string(nonce)});
     EXPECT_EQ(effects.opened.size(), 1u);
     return effects.opened.empty() ? SessionId{} : effects.opened.back().session;
   }
-  void close(SessionId session) {
-    apply(block_of({}, {encoded({"#2", std::to_string(session.value)})}));
-  }
+  void close(SessionId session) { apply_as_leader({"#2", std::to_string(session.value)}); }
   uint64_t last(SessionId session) const { return state.session(session)->last_applied; }
 
   // One command of a session, with its next number. The reply; empty: it waits.
@@ -118,6 +149,16 @@ class LogDriver {
     }
     return found;
   }
+  // What a replica loads from a snapshot. It must have the same digest and estimate of memory.
+  State reloaded() const {
+    Result<State> loaded = load(snapshot_of(state, pieces_), pieces_);
+    EXPECT_TRUE(loaded) << loaded.error().message;
+    EXPECT_EQ(loaded.value().digest(), state.digest());
+    EXPECT_EQ(loaded->memory_bytes(), state.memory_bytes());
+    return *std::move(loaded);
+  }
+  void reload() { state = reloaded(); }
+
   bool acknowledge_all = false;
   // As nodes do whose clients are there, in further entries. Their effects count as those of the last
   // entry, without the reservations and the replies to the acceptances.
@@ -147,6 +188,40 @@ class LogDriver {
       });
     }
   }
+
+  mutable Random pieces_{1};
+};
+
+// A LogDriver with a session, in which commands run unless they name another.
+class SessionDriver : public LogDriver {
+ public:
+  explicit SessionDriver(uint16_t level = feature_level_known) {
+    feature_level = level;
+    session = open(1);
+  }
+
+  using LogDriver::run;
+  std::string run(const Words& words, uint8_t db = 0) { return run(session, words, db); }
+  std::string run_as(Caller caller, const Words& words, uint8_t db = 0) {
+    return run_encoded(session, encoded(words, db, caller));
+  }
+  ReplyValue reply_to(const Words& words, uint8_t db = 0) {
+    return ReplyValue::parse(run(words, db));
+  }
+  std::string exec(const std::vector<Words>& commands) { return run(words_of_exec(commands)); }
+
+  // Encoded commands in one entry. Returns how many of their replies begin with `beginning`.
+  uint64_t run_together(const std::vector<std::string>& commands,
+                        std::string_view beginning = "-") {
+    const uint64_t before = last(session);
+    apply(block_of({.session = session, .first_number = before + 1, .acknowledged = before},
+                   commands));
+    return static_cast<uint64_t>(std::ranges::count_if(
+        effects.replies,
+        [&](const SessionReply& one) { return one.reply.view().starts_with(beginning); }));
+  }
+
+  SessionId session;
 };
 
 // The bytes of an example in a file of docs/formats: the indented lines below its heading are
@@ -170,25 +245,6 @@ inline std::string documented_example(const std::string& file,
 
 inline std::string bulk(std::string_view text) {
   return "$" + std::to_string(text.size()) + "\r\n" + std::string(text) + "\r\n";
-}
-
-// The whole snapshot of a state, in pieces of random sizes.
-inline std::string snapshot_of(const State& state, Random& random) {
-  SnapshotSource source(state);
-  std::string all;
-  while (auto piece = source.next(1 + random.below(5'000))) all += piece->view();
-  return all;
-}
-
-inline Result<State> load(std::string_view snapshot, Random& random) {
-  SnapshotLoader loader;
-  while (!snapshot.empty()) {
-    const size_t count = std::min<size_t>(snapshot.size(), 1 + random.below(9'000));
-    if (auto fed = loader.feed(snapshot.substr(0, count)); !fed)
-      return std::unexpected(fed.error());
-    snapshot.remove_prefix(count);
-  }
-  return loader.finish();
 }
 
 }  // namespace coterie::state

@@ -19,25 +19,25 @@ class RedisCommandMaker {
   void add(std::vector<Words>& commands) {
     switch (random_.below(10)) {
       case 9:
-        return add_bit_command(commands);
+        return commands.push_back(any_bit_command());
       case 0:
-        return add_string_command(commands);
+        return commands.push_back(any_string_command());
       case 1:
-        return add_key_command(commands);
+        return commands.push_back(any_key_command());
       case 2:
-        return add_list_command(commands);
+        return commands.push_back(any_list_command());
       case 3:
         return add_blocking_command(commands);
       case 4:
-        return add_hash_command(commands);
+        return commands.push_back(any_hash_command());
       case 5:
-        return add_set_command(commands);
+        return commands.push_back(any_set_command());
       case 6:
-        return add_combining_command(commands);
+        return commands.push_back(any_combining_command());
       case 7:
-        return add_sorted_set_command(commands);
+        return commands.push_back(any_sorted_set_command());
       default:
-        return add_range_command(commands);
+        return commands.push_back(any_range_command());
     }
   }
 
@@ -96,48 +96,46 @@ class RedisCommandMaker {
     return words;
   }
 
-  void add_string_command(std::vector<Words>& commands) {
+  Words any_string_command() {
     switch (random_.below(20)) {
       case 14:
-        return commands.push_back(
-            {one_of({"GETRANGE", "SUBSTR"}), key(), small_number(), small_number()});
+        return {one_of({"GETRANGE", "SUBSTR"}), key(), small_number(), small_number()};
       case 15:
-        return commands.push_back({"SETRANGE", key(), small_number(), value()});
+        return {"SETRANGE", key(), small_number(), value()};
       case 16:
-        return commands.push_back({"MSETNX", key(), value(), key(), value()});
+        return {"MSETNX", key(), value(), key(), value()};
       case 17:
-        return commands.push_back({"INCRBYFLOAT", "decimal", decimal()});
+        return {"INCRBYFLOAT", "decimal", decimal()};
       case 18:
       case 19:
-        return commands.push_back(getex_command());
+        return getex_command();
       case 0:
       case 1:
       case 2:
-        return commands.push_back(set_command());
+        return set_command();
       case 3:
-        return commands.push_back({"GET", key()});
+        return {"GET", key()};
       case 4:
-        return commands.push_back({one_of({"INCR", "DECR"}), key()});
+        return {one_of({"INCR", "DECR"}), key()};
       case 5:
-        return commands.push_back({one_of({"INCRBY", "DECRBY"}), key(), value()});
+        return {one_of({"INCRBY", "DECRBY"}), key(), value()};
       case 6:
-        return commands.push_back({"APPEND", key(), value()});
+        return {"APPEND", key(), value()};
       case 7:
-        return commands.push_back({"STRLEN", key()});
+        return {"STRLEN", key()};
       case 8:
-        return commands.push_back(many("MGET", key(), &RedisCommandMaker::key));
+        return many("MGET", key(), &RedisCommandMaker::key);
       case 9:
-        return commands.push_back(random_.chance(0.8)
-                                      ? Words{"MSET", key(), value(), key(), value()}
-                                      : Words{"MSET", key(), value(), key()});
+        return random_.chance(0.8) ? Words{"MSET", key(), value(), key(), value()}
+                                   : Words{"MSET", key(), value(), key()};
       case 10:
-        return commands.push_back({one_of({"SETNX", "GETSET"}), key(), value()});
+        return {one_of({"SETNX", "GETSET"}), key(), value()};
       case 11:
-        return commands.push_back({"GETDEL", key()});
+        return {"GETDEL", key()};
       case 12:
-        return commands.push_back({"SETEX", key(), seconds(), value()});
+        return {"SETEX", key(), seconds(), value()};
       default:
-        return commands.push_back({"PSETEX", key(), milliseconds(), value()});
+        return {"PSETEX", key(), milliseconds(), value()};
     }
   }
 
@@ -162,78 +160,73 @@ class RedisCommandMaker {
     return words;
   }
 
-  void add_key_command(std::vector<Words>& commands) {
+  Words any_key_command() {
     switch (random_.below(14)) {
       case 11:
-        return commands.push_back(copy_command());
+        return copy_command();
       case 12:
-        return commands.push_back({"MOVE", key(), one_of({"0", "15", "16", "-1", "x"})});
+        return {"MOVE", key(), one_of({"0", "15", "16", "-1", "x"})};
       case 13:
-        return commands.push_back(many("TOUCH", key(), &RedisCommandMaker::key));
+        return many("TOUCH", key(), &RedisCommandMaker::key);
       case 0:
-        return commands.push_back(many(one_of({"DEL", "UNLINK"}), key(), &RedisCommandMaker::key));
+        return many(one_of({"DEL", "UNLINK"}), key(), &RedisCommandMaker::key);
       case 1:
-        return commands.push_back(many("EXISTS", key(), &RedisCommandMaker::key));
+        return many("EXISTS", key(), &RedisCommandMaker::key);
       case 2:
-        return commands.push_back({"TYPE", key()});
+        return {"TYPE", key()};
       case 3:
       case 4:
       case 5:
-        return commands.push_back(expire_command());
+        return expire_command();
       case 6:
       case 7:
-        return commands.push_back({one_of({"TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"}), key()});
+        return {one_of({"TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"}), key()};
       case 8:
-        return commands.push_back({"PERSIST", key()});
+        return {"PERSIST", key()};
       case 9:
-        return commands.push_back({one_of({"RENAME", "RENAMENX"}), key(), key()});
+        return {one_of({"RENAME", "RENAMENX"}), key(), key()};
       default:
-        return commands.push_back(random_.chance(0.3) ? Words{"RANDOMKEY"}
-                                                      : Words{"KEYS", one_of({"*", "[a-c]", "?"})});
+        return random_.chance(0.3) ? Words{"RANDOMKEY"}
+                                   : Words{"KEYS", one_of({"*", "[a-c]", "?"})};
     }
   }
 
-  void add_list_command(std::vector<Words>& commands) {
+  Words any_list_command() {
     switch (random_.below(15)) {
       case 10:
-        return commands.push_back(
-            {"LINSERT", key(), one_of({"BEFORE", "after", "x"}), value(), value()});
+        return {"LINSERT", key(), one_of({"BEFORE", "after", "x"}), value(), value()};
       case 11:
-        return commands.push_back(position_command());
+        return position_command();
       case 12:
-        return commands.push_back({"RPOPLPUSH", key(), key()});
+        return {"RPOPLPUSH", key(), key()};
       case 13:
-        return commands.push_back({"LMOVE", key(), key(), side(), side()});
+        return {"LMOVE", key(), key(), side(), side()};
       case 14:
-        return commands.push_back(taking_command("LMPOP", {}, "LEFT", "RIGHT"));
+        return taking_command("LMPOP", "LEFT", "RIGHT");
       case 0:
       case 1:
       case 2:
-        return commands.push_back(
-            many(one_of({"LPUSH", "RPUSH"}), key(), &RedisCommandMaker::value));
+        return many(one_of({"LPUSH", "RPUSH"}), key(), &RedisCommandMaker::value);
       case 3:
-        return commands.push_back(
-            many(one_of({"LPUSHX", "RPUSHX"}), key(), &RedisCommandMaker::value));
+        return many(one_of({"LPUSHX", "RPUSHX"}), key(), &RedisCommandMaker::value);
       case 4:
-        return commands.push_back({one_of({"LPOP", "RPOP"}), key()});
+        return {one_of({"LPOP", "RPOP"}), key()};
       case 5:
-        return commands.push_back({one_of({"LPOP", "RPOP"}), key(), small_number()});
+        return {one_of({"LPOP", "RPOP"}), key(), small_number()};
       case 6:
-        return commands.push_back(random_.chance(0.3) ? Words{"LLEN", key()}
-                                                      : Words{"LINDEX", key(), small_number()});
+        return random_.chance(0.3) ? Words{"LLEN", key()} : Words{"LINDEX", key(), small_number()};
       case 7:
-        return commands.push_back(
-            {one_of({"LRANGE", "LTRIM"}), key(), small_number(), small_number()});
+        return {one_of({"LRANGE", "LTRIM"}), key(), small_number(), small_number()};
       case 8:
-        return commands.push_back({"LSET", key(), small_number(), value()});
+        return {"LSET", key(), small_number(), value()};
       default:
-        return commands.push_back({"LREM", key(), small_number(), value()});
+        return {"LREM", key(), small_number(), value()};
     }
   }
 
   // It never waits: the last of its keys is a list that has been given an element.
   void add_blocking_command(std::vector<Words>& commands) {
-    if (random_.chance(0.7)) return add_list_command(commands);
+    if (random_.chance(0.7)) return commands.push_back(any_list_command());
     commands.push_back({"DEL", "always"});
     const std::string timeout = one_of({"0", "1", "0.5", "-1", "x"});
     if (random_.chance(0.4)) {
@@ -268,9 +261,6 @@ class RedisCommandMaker {
   std::string score_bound() {
     return one_of({"-inf", "+inf", "(1", "1", "2", "(2.5", "x", "(", "3"});
   }
-  std::string member_bound() {
-    return one_of({"-", "+", "[m1", "(m2", "[m3", "(m4", "m1", "", "["});
-  }
 
   Words getex_command() {
     switch (random_.below(5)) {
@@ -301,11 +291,9 @@ class RedisCommandMaker {
     return words;
   }
   // LMPOP, ZMPOP.
-  Words taking_command(std::string name, Words before, std::string first, std::string last) {
-    Words words = {std::move(name)};
-    words.insert(words.end(), before.begin(), before.end());
-    words.insert(words.end(), {one_of({"2", "2", "2", "1", "0", "9", "x"}), key(), key(),
-                               one_of({first, last, first, "x"})});
+  Words taking_command(std::string name, std::string first, std::string last) {
+    Words words = {std::move(name), one_of({"2", "2", "2", "1", "0", "9", "x"}), key(), key(),
+                   one_of({first, last, first, "x"})};
     if (random_.chance(0.5)) words.insert(words.end(), {one_of({"COUNT", "x"}), small_number()});
     return words;
   }
@@ -328,13 +316,13 @@ class RedisCommandMaker {
         return {"OVERFLOW", one_of({"WRAP", "SAT", "FAIL", "sat", "x"})};
     }
   }
-  void add_bit_command(std::vector<Words>& commands) {
+  Words any_bit_command() {
     Words words;
     switch (random_.below(8)) {
       case 0:
-        return commands.push_back({"SETBIT", key(), bit_offset(), one_of({"0", "1", "1", "2"})});
+        return {"SETBIT", key(), bit_offset(), one_of({"0", "1", "1", "2"})};
       case 1:
-        return commands.push_back({"GETBIT", key(), bit_offset()});
+        return {"GETBIT", key(), bit_offset()};
       case 2:
         words = {"BITCOUNT", key()};
         break;
@@ -342,42 +330,41 @@ class RedisCommandMaker {
         words = {"BITPOS", key(), one_of({"0", "1", "2"})};
         break;
       case 4:
-        return commands.push_back(
-            {"BITOP", one_of({"AND", "OR", "xor", "NOT", "x"}), key(), key(), key()});
+        return {"BITOP", one_of({"AND", "OR", "xor", "NOT", "x"}), key(), key(), key()};
       case 5:
-        return commands.push_back({"BITOP", "NOT", key(), key()});
+        return {"BITOP", "NOT", key(), key()};
       default:
         words = {one_of({"BITFIELD", "BITFIELD", "BITFIELD_RO"}), key()};
         for (uint64_t n = random_.below(4); n > 0; --n) {
           const Words more = field_operation();
           words.insert(words.end(), more.begin(), more.end());
         }
-        return commands.push_back(std::move(words));
+        return words;
     }
     for (uint64_t n = random_.below(3); n > 0; --n) words.push_back(small_number());
     if (random_.chance(0.3)) words.push_back(one_of({"BIT", "BYTE", "x"}));
     if (words.size() == 3 && words[0] == "BITCOUNT")
       words.push_back("-1");  // only Valkey needs none
-    commands.push_back(std::move(words));
+    return words;
   }
 
-  void add_combining_command(std::vector<Words>& commands) {
+  Words any_combining_command() {
     const std::string plain = one_of({"SINTER", "SUNION", "SDIFF"});
     switch (random_.below(8)) {
       case 0:
-        return commands.push_back({plain, key(), key()});
+        return {plain, key(), key()};
       case 1:
-        return commands.push_back({plain, key(), key(), key()});
+        return {plain, key(), key(), key()};
       case 2:
-        return commands.push_back({plain + "STORE", key(), key(), key()});
+        return {plain + "STORE", key(), key(), key()};
       case 3:
-        return commands.push_back({"SINTERCARD", one_of({"2", "1", "0", "5", "x"}), key(), key()});
+        return {"SINTERCARD", one_of({"2", "1", "0", "5", "x"}), key(), key()};
       case 4:
-        return commands.push_back({"SINTERCARD", "2", key(), key(), "LIMIT", small_number()});
+        return {"SINTERCARD", "2", key(), key(), "LIMIT", small_number()};
       case 5:
-        return commands.push_back({"ZINTERCARD", "2", key(), key(), "LIMIT", small_number()});
+        return {"ZINTERCARD", "2", key(), key(), "LIMIT", small_number()};
       default:
-        return commands.push_back(sorted_combination());
+        return sorted_combination();
     }
   }
   Words sorted_combination() {
@@ -404,34 +391,34 @@ class RedisCommandMaker {
     return words;
   }
 
-  void add_sorted_set_command(std::vector<Words>& commands) {
+  Words any_sorted_set_command() {
     switch (random_.below(14)) {
       default:
-        return commands.push_back(zadd_command());
+        return zadd_command();
       case 5:
-        return commands.push_back({"ZINCRBY", key(), score(), member()});
+        return {"ZINCRBY", key(), score(), member()};
       case 6:
-        return commands.push_back(many("ZREM", key(), &RedisCommandMaker::member));
+        return many("ZREM", key(), &RedisCommandMaker::member);
       case 7:
-        return commands.push_back({"ZCARD", key()});
+        return {"ZCARD", key()};
       case 8:
-        return commands.push_back({one_of({"ZSCORE", "ZRANK", "ZREVRANK"}), key(), member()});
+        return {one_of({"ZSCORE", "ZRANK", "ZREVRANK"}), key(), member()};
       case 9:
-        return commands.push_back(many("ZMSCORE", key(), &RedisCommandMaker::member));
+        return many("ZMSCORE", key(), &RedisCommandMaker::member);
       case 10:
-        return commands.push_back({one_of({"ZPOPMIN", "ZPOPMAX"}), key()});
+        return {one_of({"ZPOPMIN", "ZPOPMAX"}), key()};
       case 11:
-        return commands.push_back({one_of({"ZPOPMIN", "ZPOPMAX"}), key(), small_number()});
+        return {one_of({"ZPOPMIN", "ZPOPMAX"}), key(), small_number()};
       case 12:
-        return commands.push_back(taking_command("ZMPOP", {}, "MIN", "MAX"));
+        return taking_command("ZMPOP", "MIN", "MAX");
     }
   }
 
-  void add_range_command(std::vector<Words>& commands) {
+  Words any_range_command() {
     const auto with_options = [&](Words words) {
       if (random_.chance(0.4)) words.push_back("WITHSCORES");
       if (random_.chance(0.3)) words.insert(words.end(), {"LIMIT", small_number(), small_number()});
-      commands.push_back(std::move(words));
+      return words;
     };
     switch (random_.below(10)) {
       case 0:
@@ -446,63 +433,63 @@ class RedisCommandMaker {
         return with_options(
             {one_of({"ZRANGEBYSCORE", "ZREVRANGEBYSCORE"}), key(), score_bound(), score_bound()});
       case 5:
-        return commands.push_back({"ZRANGESTORE", key(), key(), small_number(), small_number()});
+        return {"ZRANGESTORE", key(), key(), small_number(), small_number()};
       case 6:
-        return commands.push_back({"ZRANGESTORE", key(), key(), score_bound(), score_bound(),
-                                   "BYSCORE", "LIMIT", "0", small_number()});
+        return {"ZRANGESTORE", key(),   key(), score_bound(), score_bound(),
+                "BYSCORE",     "LIMIT", "0",   small_number()};
       case 7:
-        return commands.push_back({"ZREMRANGEBYRANK", key(), small_number(), small_number()});
+        return {"ZREMRANGEBYRANK", key(), small_number(), small_number()};
       case 8:
-        return commands.push_back({"ZREMRANGEBYSCORE", key(), score_bound(), score_bound()});
+        return {"ZREMRANGEBYSCORE", key(), score_bound(), score_bound()};
       default:
-        return commands.push_back({"ZCOUNT", key(), score_bound(), score_bound()});
+        return {"ZCOUNT", key(), score_bound(), score_bound()};
     }
   }
 
-  void add_hash_command(std::vector<Words>& commands) {
+  Words any_hash_command() {
     switch (random_.below(12)) {
       case 10:
-        return commands.push_back({"HINCRBYFLOAT", "decimals", member(), decimal()});
+        return {"HINCRBYFLOAT", "decimals", member(), decimal()};
       case 11:
-        return commands.push_back({"HSTRLEN", key(), member()});
+        return {"HSTRLEN", key(), member()};
       case 0:
       case 1:
       case 2:
-        return commands.push_back(pairs(one_of({"HSET", "HMSET"}), key()));
+        return pairs(one_of({"HSET", "HMSET"}), key());
       case 3:
-        return commands.push_back({one_of({"HGET", "HEXISTS"}), key(), member()});
+        return {one_of({"HGET", "HEXISTS"}), key(), member()};
       case 4:
-        return commands.push_back(many("HMGET", key(), &RedisCommandMaker::member));
+        return many("HMGET", key(), &RedisCommandMaker::member);
       case 5:
-        return commands.push_back(many("HDEL", key(), &RedisCommandMaker::member));
+        return many("HDEL", key(), &RedisCommandMaker::member);
       case 6:
-        return commands.push_back({"HGETALL", key()});
+        return {"HGETALL", key()};
       case 7:
-        return commands.push_back({one_of({"HLEN", "HKEYS", "HVALS"}), key()});
+        return {one_of({"HLEN", "HKEYS", "HVALS"}), key()};
       case 8:
-        return commands.push_back({"HINCRBY", key(), member(), value()});
+        return {"HINCRBY", key(), member(), value()};
       default:
-        return commands.push_back({"HSETNX", key(), member(), value()});
+        return {"HSETNX", key(), member(), value()};
     }
   }
 
-  void add_set_command(std::vector<Words>& commands) {
+  Words any_set_command() {
     switch (random_.below(8)) {
       case 6:
-        return commands.push_back({"SMOVE", key(), key(), member()});
+        return {"SMOVE", key(), key(), member()};
       case 7:  // all of them: which ones go is chance
-        return commands.push_back({"SPOP", key(), one_of({"100", "0", "-1", "x"})});
+        return {"SPOP", key(), one_of({"100", "0", "-1", "x"})};
       case 0:
       case 1:
-        return commands.push_back(many("SADD", key(), &RedisCommandMaker::member));
+        return many("SADD", key(), &RedisCommandMaker::member);
       case 2:
-        return commands.push_back(many("SREM", key(), &RedisCommandMaker::member));
+        return many("SREM", key(), &RedisCommandMaker::member);
       case 3:
-        return commands.push_back({"SISMEMBER", key(), member()});
+        return {"SISMEMBER", key(), member()};
       case 4:
-        return commands.push_back(many("SMISMEMBER", key(), &RedisCommandMaker::member));
+        return many("SMISMEMBER", key(), &RedisCommandMaker::member);
       default:
-        return commands.push_back({one_of({"SMEMBERS", "SCARD"}), key()});
+        return {one_of({"SMEMBERS", "SCARD"}), key()};
     }
   }
 

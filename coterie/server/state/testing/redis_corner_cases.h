@@ -2,10 +2,11 @@
 // '' is an empty word, \s a space within one, \r \n \0 \xff the bytes that they name.
 #pragma once
 
-#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 
@@ -339,17 +340,10 @@ inline std::string word_of(std::string_view written) {
 
 inline std::vector<std::vector<std::string>> redis_corner_cases() {
   std::vector<std::vector<std::string>> commands;
-  std::string_view rest = redis_corner_case_lines;
-  while (!rest.empty()) {
-    std::string_view line = rest.substr(0, rest.find('\n'));
-    rest.remove_prefix(line.size() + 1);
+  for (const std::string& line : split_at(std::string(redis_corner_case_lines), '\n')) {
     if (line.empty() || line[0] == '#') continue;
     std::vector<std::string>& words = commands.emplace_back();
-    while (!line.empty()) {
-      const std::string_view written = line.substr(0, line.find(' '));
-      words.push_back(word_of(written));
-      line.remove_prefix(std::min(line.size(), written.size() + 1));
-    }
+    for (const std::string& written : words_of(line)) words.push_back(word_of(written));
   }
   return commands;
 }

@@ -3,12 +3,12 @@
 #pragma once
 
 #include <algorithm>
-#include <sstream>
 #include <string>
 #include <vector>
 
 #include "coterie/base/random.h"
 #include "coterie/server/state/rdb/rdb.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 
@@ -20,7 +20,7 @@ class RedisDataMaker {
 
   // Appends one command, or a few that belong together.
   void add(std::vector<Words>& commands) {
-    for (const std::string& pattern : split(patterns[random_.below(std::size(patterns))], ';'))
+    for (const std::string& pattern : split_at(patterns[random_.below(std::size(patterns))], ';'))
       expand(pattern, commands.emplace_back());
   }
 
@@ -69,18 +69,11 @@ class RedisDataMaker {
       "SSCAN,one-set|HSCAN,one-hash|ZSCAN,one-zset 0|0|x ?MATCH,m*|MATCH,x ?COUNT,100|COUNT,0|x",
   };
 
-  static Words split(const std::string& text, char between) {
-    Words parts;
-    std::istringstream in(text);
-    for (std::string part; std::getline(in, part, between);) parts.push_back(part);
-    return parts;
-  }
-
   void expand(const std::string& pattern, Words& words) {
-    for (const std::string& part : split(pattern, ' ')) {
+    for (const std::string& part : split_at(pattern, ' ')) {
       if (part[0] == '?' && random_.chance(0.5)) continue;
-      const Words choices = split(part.substr(part[0] == '?' ? 1 : 0), '|');
-      for (const std::string& word : split(choices[random_.below(choices.size())], ','))
+      const Words choices = split_at(part.substr(part[0] == '?' ? 1 : 0), '|');
+      for (const std::string& word : split_at(choices[random_.below(choices.size())], ','))
         word[0] == '$' ? draw(word, words) : words.push_back(word);
     }
   }

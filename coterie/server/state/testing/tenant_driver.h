@@ -12,12 +12,10 @@
 
 namespace coterie::state {
 
-class TenantDriver : public LogDriver {
+class TenantDriver : public SessionDriver {
  public:
-  explicit TenantDriver(uint16_t level = feature_level_known) {
-    feature_level = level;
+  explicit TenantDriver(uint16_t level = feature_level_known) : SessionDriver(level) {
     acknowledge_all = true;
-    session = open(1);
     shop = set_user("shop", {"on", "nopass", "+@all", "~shop:*", "~feeds:*"});
     blog = set_user("blog", {"on", "nopass", "+@all", "~blog:*", "~feeds:*"});
   }
@@ -27,17 +25,8 @@ class TenantDriver : public LogDriver {
     EXPECT_EQ(ask(admin, rules), "+OK\r\n");
     return {state.users()->named(name)->id, Caller::confirmed};
   }
-  static std::string encoded_for(Caller caller, const Words& words, uint8_t db = 0) {
-    const std::string plain = encoded(words);
-    const auto command = CommandView::trusted(plain);
-    std::vector<std::string_view> args;
-    command.args(args);
-    PayloadBuilder out;
-    encode_command(out, command.command(), db, args, caller);
-    return std::string(out.view());
-  }
   std::string ask(Caller caller, const Words& words, uint8_t db = 0) {
-    return run_encoded(session, encoded_for(caller, words, db));
+    return run_as(caller, words, db);
   }
   // Sends ONCE under so many new names, a thousand to an entry. Returns how many were refused.
   uint64_t use_new_names(Caller caller, uint64_t count) {
@@ -46,23 +35,12 @@ class TenantDriver : public LogDriver {
       std::vector<std::string> commands;
       for (; count > 0 && commands.size() < 1'000; --count)
         commands.push_back(
-            encoded_for(caller, {"once", std::to_string(++names_), "1", "del", "feeds:none"}));
-      const uint64_t before = last(session);
-      apply(block_of({.session = session, .first_number = before + 1, .acknowledged = before},
-                     commands));
-      for (const SessionReply& reply : effects.replies) refused += reply.reply.view()[0] == '-';
+            encoded({"once", std::to_string(++names_), "1", "del", "feeds:none"}, 0, caller));
+      refused += run_together(commands);
     }
     return refused;
   }
-  void reload() {
-    Random random(1);
-    Result<State> loaded = load(snapshot_of(state, random), random);
-    ASSERT_TRUE(loaded) << loaded.error().message;
-    EXPECT_EQ(loaded->digest(), state.digest());
-    state = *std::move(loaded);
-  }
 
-  SessionId session;
   Caller admin, shop, blog;
 
  private:

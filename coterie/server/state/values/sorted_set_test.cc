@@ -137,21 +137,19 @@ TEST(SortedSetValue, FallingScoresBehindAFullLeafFillLeavesByHalf) {
 }
 
 TEST(SortedSetValue, RankWithScoreBeginsAtLevelFour) {
-  LogDriver log;
-  log.feature_level = 3;
-  const SessionId session = log.open(1);
-  log.run(session, {"zadd", "z", "1.5", "a", "2", "b"});
+  SessionDriver log(3);
+  log.run({"zadd", "z", "1.5", "a", "2", "b"});
   const std::string wrong_arity = "-ERR wrong number of arguments for 'zrank' command\r\n";
   const LogDriver::Words once = {"once", "client", "1", "zrank", "z", "a", "withscore"};
-  EXPECT_EQ(log.run(session, {"zrank", "z", "a", "withscore"}), wrong_arity);
-  EXPECT_EQ(log.run(session, once), wrong_arity);
+  EXPECT_EQ(log.run({"zrank", "z", "a", "withscore"}), wrong_arity);
+  EXPECT_EQ(log.run(once), wrong_arity);
 
   log.feature_level = 4;
-  EXPECT_EQ(log.run(session, once), "*2\r\n:0\r\n,1.5\r\n") << "ONCE has not kept the refusal";
-  EXPECT_EQ(log.run(session, {"zrevrank", "z", "a", "WITHSCORE"}), "*2\r\n:1\r\n,1.5\r\n");
-  EXPECT_EQ(log.run(session, {"zrank", "z", "c", "withscore"}), "*-1\r\n");
-  EXPECT_EQ(log.run(session, {"zrank", "z", "a", "withscores"}), "-ERR syntax error\r\n");
-  EXPECT_EQ(log.run(session, {"zrank", "z", "a", "withscore", "x"}), wrong_arity);
+  EXPECT_EQ(log.run(once), "*2\r\n:0\r\n,1.5\r\n") << "ONCE has not kept the refusal";
+  EXPECT_EQ(log.run({"zrevrank", "z", "a", "WITHSCORE"}), "*2\r\n:1\r\n,1.5\r\n");
+  EXPECT_EQ(log.run({"zrank", "z", "c", "withscore"}), "*-1\r\n");
+  EXPECT_EQ(log.run({"zrank", "z", "a", "withscores"}), "-ERR syntax error\r\n");
+  EXPECT_EQ(log.run({"zrank", "z", "a", "withscore", "x"}), wrong_arity);
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 // producers, limits, and what a snapshot holds. The rest is in redis_streams_test.cc.
 #include "coterie/server/state/values/stream.h"
 
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -14,18 +13,12 @@
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/redis_stream_maker.h"
 #include "coterie/server/state/testing/reply_value.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 namespace {
 
 using Words = std::vector<std::string>;
-
-Words words_of(const std::string& line) {
-  Words words;
-  std::istringstream in(line);
-  for (std::string word; in >> word;) words.push_back(word);
-  return words;
-}
 
 // The texts of a reply, one after the other.
 std::string flat(const ReplyValue& value) {
@@ -37,19 +30,17 @@ std::string flat(const ReplyValue& value) {
 
 class Streams : public testing::Test {
  protected:
-  Streams() : session_(driver_.open(1)) { driver_.acknowledge_all = true; }
+  Streams() { driver_.acknowledge_all = true; }
 
-  std::string ask(const std::string& line) {
-    return flat(ReplyValue::parse(driver_.run(session_, words_of(line))));
-  }
+  std::string ask(const std::string& line) { return flat(driver_.reply_to(words_of(line))); }
   // The number of the request.
   uint64_t wait(const std::string& line) {
-    EXPECT_EQ(driver_.run(session_, words_of(line)), "");
-    return driver_.last(session_);
+    EXPECT_EQ(driver_.run(words_of(line)), "");
+    return driver_.last(driver_.session);
   }
   // What the last entry has answered it.
   std::string answer(uint64_t number) const {
-    return flat(ReplyValue::parse(driver_.reply_of(session_, number)));
+    return flat(ReplyValue::parse(driver_.reply_of(driver_.session, number)));
   }
   std::string info(const std::string& field) {
     const Words all = words_of(ask("XINFO STREAM s"));
@@ -59,16 +50,8 @@ class Streams : public testing::Test {
   const Record& record() const {
     return *driver_.state.data().keyspace.find(0, KeyPlace("s"), driver_.now_ms);
   }
-  void go_on_from_snapshot() {
-    auto loaded = load(snapshot_of(driver_.state, random_), random_);
-    ASSERT_TRUE(loaded) << loaded.error().message;
-    EXPECT_EQ(loaded->digest(), driver_.state.digest());
-    EXPECT_EQ(loaded->memory_bytes(), driver_.state.memory_bytes());
-    driver_.state = *loaded;
-  }
 
-  LogDriver driver_;
-  SessionId session_;
+  SessionDriver driver_;
   Random random_{1};
 };
 
@@ -77,7 +60,7 @@ TEST_F(Streams, IdsFollowLogTimeAndNeverFall) {
   EXPECT_EQ(ask("XADD s * f v"), "1000-1");
   driver_.stamp(1'005);
   EXPECT_EQ(ask("XADD s MAXLEN 0 * f v"), "1005-0");
-  go_on_from_snapshot();
+  driver_.reload();
   EXPECT_EQ(ask("XADD s * f v"), "1005-1");
   EXPECT_EQ(ask("XDEL s 1005-1"), "1");
   EXPECT_TRUE(ask("XSETID s 7").ends_with("smaller than current max_deleted_entry_id"));
@@ -86,7 +69,7 @@ TEST_F(Streams, IdsFollowLogTimeAndNeverFall) {
 TEST_F(Streams, TheLastIdIsResolvedOnce) {
   ask("XADD s 5 f old");
   const uint64_t reader = wait("XREAD BLOCK 0 STREAMS none s $ $");
-  go_on_from_snapshot();
+  driver_.reload();
   for (const char* line : {"SET none text", "DEL s", "RPUSH s a", "DEL s", "XADD s 4 f low"}) {
     ask(line);
     EXPECT_EQ(answer(reader), "") << line;
@@ -100,7 +83,7 @@ TEST_F(Streams, AnEntryWakesAllReadersAndOneConsumerOfAGroup) {
   const uint64_t first = wait("XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
   const uint64_t second = wait("XREADGROUP GROUP g b BLOCK 50 STREAMS s >");
   const uint64_t reader = wait("XREAD BLOCK 9223372036854774806 STREAMS s $");
-  go_on_from_snapshot();
+  driver_.reload();
   driver_.stamp(1'020);
   ask("XADD s 1 f v");
   EXPECT_EQ(answer(first), "s 1-0 f v");
@@ -123,8 +106,8 @@ TEST_F(Streams, AConsumerStopsWaitingWhenItsStreamOrGroupGoes) {
     ask("XADD plain 1 f v");
     ask("XGROUP CREATE s g $ MKSTREAM");
     const uint64_t consumer = wait("XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
-    driver_.run(session_, {"XADD", "s", "1", "f", "v"}, 2);
-    driver_.run(session_, {"FLUSHDB"}, 2);
+    driver_.run({"XADD", "s", "1", "f", "v"}, 2);
+    driver_.run({"FLUSHDB"}, 2);
     ask(line);
     if (line == "PEXPIRE s 5") driver_.stamp(driver_.now_ms + 5);
     const std::string error = answer(consumer);
@@ -181,7 +164,7 @@ TEST_F(Streams, AScriptPaysForWhatItLooksAtAndIsUndone) {
   const auto repeat = [&](const std::string& line) {
     Words words = words_of(line);
     words.insert(words.begin(), {"EVAL", "for i = 1, 100 do redis.call(unpack(ARGV)) end", "0"});
-    return driver_.run(session_, words);
+    return driver_.run(words);
   };
   EXPECT_EQ(repeat("XRANGE s - + COUNT 3"), "_\r\n");
   for (const char* line :
@@ -222,7 +205,7 @@ TEST_F(Streams, AMessageThatComesAgainGetsTheIdOfItsEntry) {
   EXPECT_EQ(ask("XADD s IDMP p m * f v"), "1000-0");
   EXPECT_EQ(ask("XADD s IDMP q m * f v"), "1000-1");
   EXPECT_EQ(ask("XADD s IDMPAUTO p * a 1 b 2"), "1000-2");
-  go_on_from_snapshot();
+  driver_.reload();
   EXPECT_EQ(ask("XADD s IDMP p m MAXLEN 0 * f other"), "1000-0");
   EXPECT_EQ(ask("XTRIM s MAXLEN 0"), "3");
   EXPECT_EQ(ask("XADD s IDMPAUTO p * b 2 a 1"), "1000-2");
@@ -252,7 +235,7 @@ TEST_F(Streams, MessagesAreForgottenByNumberAndByTime) {
   EXPECT_EQ(ask("XADD s IDMP p 40 * f v"), "3001-0");
   ask("XADD s * f v");
   EXPECT_EQ(record().value.stream().get().producers.messages().size(), 1u);
-  go_on_from_snapshot();
+  driver_.reload();
   ask("XCFGSET s IDMP-MAXSIZE 10000 IDMP-DURATION 86400");
   EXPECT_EQ(ask("XADD s IDMP p 40 * f v"), "3001-2");
   EXPECT_EQ(ask("XCFGSET s IDMP-MAXSIZE 10001"),
@@ -273,7 +256,7 @@ TEST_F(Streams, ALargeOneGoesThroughASnapshotAndIsReadInSlices) {
       ask("XREADGROUP GROUP " + group + consumer + " COUNT 2000 STREAMS s >");
   }
   const std::string before = ask("XINFO STREAM s FULL COUNT 0");
-  go_on_from_snapshot();
+  driver_.reload();
   EXPECT_TRUE(ask("XINFO STREAM s FULL COUNT 0") == before);
   const auto is_long = [&](const char* name, std::vector<std::string_view> args) {
     return is_long_read(driver_.state, *find_command(name), 0, args);
@@ -288,10 +271,10 @@ TEST_F(Streams, ACopyStaysAsItWas) {
   for (int round = 0; round < 40; ++round) {
     const State copy = driver_.state;
     const std::string before = snapshot_of(copy, random_);
-    for (int i = 0; i < 50; ++i) driver_.run(session_, maker.beyond_comparison());
+    for (int i = 0; i < 50; ++i) driver_.run(maker.beyond_comparison());
     ASSERT_TRUE(snapshot_of(copy, random_) == before);
     driver_.stamp(driver_.now_ms + 200);
-    go_on_from_snapshot();
+    driver_.reload();
   }
 }
 
@@ -309,7 +292,7 @@ TEST_F(Streams, NamesHaveALimit) {
 
 TEST_F(Streams, GroupsHaveALimit) {
   for (uint64_t i = 0; i < StreamGroups::groups_max; ++i)
-    driver_.run(session_, {"XGROUP", "CREATE", "s", std::to_string(i), "0", "MKSTREAM"});
+    driver_.run({"XGROUP", "CREATE", "s", std::to_string(i), "0", "MKSTREAM"});
   EXPECT_TRUE(ask("XGROUP CREATE s more 0").starts_with("ERR a stream has at most 100000 groups"));
   ask("XGROUP DESTROY s 7");
   EXPECT_EQ(ask("XGROUP CREATE s more 0"), "OK");

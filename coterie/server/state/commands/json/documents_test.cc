@@ -21,13 +21,11 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-class Documents : public ::testing::Test, public LogDriver {
+class Documents : public ::testing::Test, public SessionDriver {
  protected:
   Documents() { acknowledge_all = true; }
 
-  std::string ask(const Words& words) {
-    return ReplyValue::parse(run(session, words)).as_protocol(2).shown();
-  }
+  std::string ask(const Words& words) { return reply_to(words).as_protocol(2).shown(); }
   const json::Node& root(const State& of) const {
     return of.data().keyspace.find(0, KeyPlace("k"), now_ms)->value.json().root();
   }
@@ -42,7 +40,6 @@ class Documents : public ::testing::Test, public LogDriver {
   }
 
   Random random{1};
-  SessionId session = open(1);
 };
 
 TEST_F(Documents, AreKeysLikeAnyOther) {
@@ -104,19 +101,17 @@ TEST_F(Documents, InScripts) {
 }
 
 TEST(DocumentsAtLevel7, AreUnknown) {
-  LogDriver old;
-  old.feature_level = 7;
-  const SessionId session = old.open(1);
-  EXPECT_THAT(old.run(session, {"JSON.SET", "k", "$", "1"}), StartsWith("-ERR unknown command"));
+  SessionDriver old(7);
+  EXPECT_THAT(old.run({"JSON.SET", "k", "$", "1"}), StartsWith("-ERR unknown command"));
   Dump dump(Value(ValueType::json), 0);
   dump.advance(1);
-  EXPECT_EQ(old.run(session, {"RESTORE", "k", "0", dump.take()}), "-ERR Bad data format\r\n");
+  EXPECT_EQ(old.run({"RESTORE", "k", "0", dump.take()}), "-ERR Bad data format\r\n");
   const LogDriver::Words rule = {"#13", "set", "ann", "(+@json)", "reset"};
   EXPECT_EQ(
-      old.run(session, rule),
+      old.run(rule),
       "-ERR Error in ACL SETUSER modifier '(+@json)': Unknown command or category name in ACL\r\n");
   old.feature_level = 8;
-  EXPECT_EQ(old.run(session, rule), "+OK\r\n");
+  EXPECT_EQ(old.run(rule), "+OK\r\n");
 }
 
 TEST_F(Documents, ALargeOneComesBackFromASnapshotAndFromItsDump) {
@@ -203,7 +198,7 @@ TEST_F(Documents, StayWithinTheLimitsOfMemory) {
        fmt::format("[{}]", fmt::join(std::vector<std::string>(100, "\"\""), ","))});
   const std::string string = '"' + std::string(100'000, 'x') + '"';
   ask({"JSON.SET", "long", "$", "[[" + string + "]]"});
-  apply(block_of({}, {encoded({"#12", "4000000"})}));  // the ceiling
+  set_ceiling(4'000'000);
   const uint64_t digest = state.data().keyspace.digest();
   for (const char* command : {"JSON.SET", "JSON.MSET", "JSON.STRAPPEND"})
     EXPECT_THAT(ask({command, "k", "$[*]", string}), StartsWith("-OOM")) << command;
@@ -220,7 +215,7 @@ TEST_F(Documents, StayWithinTheLimitsOfMemory) {
 TEST_F(Documents, DoNotOutgrowTheMemoryByUnpackingManyArraysAtOnce) {
   const std::string just_packed = fmt::format("[{}]", fmt::join(std::vector(1'023, 1), ","));
   ask({"JSON.SET", "k", "$", fmt::format("[{}]", fmt::join(std::vector(400, just_packed), ","))});
-  apply(block_of({}, {encoded({"#12", "4000000"})}));  // the ceiling
+  set_ceiling(4'000'000);
   EXPECT_THAT(ask({"JSON.ARRAPPEND", "k", "$[*]", "1"}), StartsWith("-OOM"));
   EXPECT_THAT(ask({"JSON.ARRAPPEND", "k", "$[0:10]", "1"}), HasSubstr("1024"));
 }
@@ -284,17 +279,15 @@ TEST_F(Documents, AnEmptiedOneIsDeletedIfTheSettingSaysSo) {
 }
 
 TEST(DocumentsAtLevel10, AreAnsweredAsThatLevelDid) {
-  LogDriver log;
-  log.feature_level = 10;
-  const SessionId session = log.open(1);
-  log.run(session, {"JSON.SET", "k", "$", R"({"c++":[1,2]})"});
+  SessionDriver log(10);
+  log.run({"JSON.SET", "k", "$", R"({"c++":[1,2]})"});
   const std::vector<std::string> newer[] = {{"JSON.ARRAPPEND", "k", "$.c++", "3"},
                                             {"JSON.ARRPOP", "k", "FORMAT", "EXPAND", "$.*"},
                                             {"JSON.DEL", "k", "$[?@.*==1]"},
                                             {"#8", "json-delete-empty", "yes"}};
-  for (const auto& words : newer) EXPECT_EQ(log.run(session, words)[0], '-') << words[0];
+  for (const auto& words : newer) EXPECT_EQ(log.run(words)[0], '-') << words[0];
   log.feature_level = 11;
-  for (const auto& words : newer) EXPECT_NE(log.run(session, words)[0], '-') << words[0];
+  for (const auto& words : newer) EXPECT_NE(log.run(words)[0], '-') << words[0];
 }
 
 }  // namespace

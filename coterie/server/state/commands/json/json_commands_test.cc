@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 
 #include "coterie/server/state/testing/command_runner.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 namespace {
@@ -25,12 +26,7 @@ std::string sample_with(std::string_view old_part, std::string_view new_part) {
 class JsonCommands : public ::testing::Test {
  protected:
   std::string ask(const std::string& line, int protocol = 2) {
-    CommandRunner::Words words;
-    for (size_t at = 0, end = 0; at < line.size(); at = end + 1) {
-      end = std::min(line.find(' ', at), line.size());
-      words.push_back(line.substr(at, end - at));
-    }
-    return ReplyValue::parse(runner.run(words)).as_protocol(protocol).shown();
+    return ReplyValue::parse(runner.run(split_at(line, ' '))).as_protocol(protocol).shown();
   }
   void check(const std::vector<JsonCase>& cases, int protocol = 2) {
     for (const JsonCase& one : cases) {

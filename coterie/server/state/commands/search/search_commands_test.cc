@@ -228,7 +228,7 @@ TEST_F(Search, ItFollowsEveryKindOfChange) {
                                                         {"hdel d n", ""}}) {
     run(change);
     EXPECT_EQ(found("@n:[0 9]"), keys) << change;
-    reload();
+    log_.reload();
   }
 }
 
@@ -294,7 +294,7 @@ TEST_F(Search, OldKeysAreFoundWhileTheyAreStillBeingIndexed) {
   ASSERT_TRUE(log_.state.data().keyspace.has_backlog());
   while (log_.state.data().keyspace.has_backlog()) {
     ASSERT_EQ(run("ft.search j @m>=100 LIMIT 0 0 DIALECT 2"), "*[:300 ]");
-    reload();
+    log_.reload();
     for (int i = 0; i < 50; ++i) log_.stamp(log_.now_ms);
   }
   run("ft.dropindex j");
@@ -332,7 +332,7 @@ TEST_F(Search, AnAliasMovesAtOnce) {
   EXPECT_EQ(run("ft.aliasadd j i"), "-Alias already exists");
   run("ft.aliasadd now i");
   run("ft.aliasupdate now j");
-  reload();
+  log_.reload();
   EXPECT_EQ(run("ft.search now * NOCONTENT"), "*[:1 $a ]");
   run("ft.dropindex j DD");
   EXPECT_EQ(found("*"), "bc");
@@ -345,7 +345,7 @@ TEST_F(Search, ABloomFilterKeepsItsErrorRateWhileItGrows) {
     added.push_back(std::to_string(i)), others.push_back("-" + std::to_string(i));
   run("bf.madd first", added);
   run("restore filter 0", {ask("dump first").text});
-  reload();
+  log_.reload();
   const auto hits = [&](const LogDriver::Words& items) {
     return std::ranges::count(ask("bf.mexists filter", items).elements, "t", &ReplyValue::text);
   };

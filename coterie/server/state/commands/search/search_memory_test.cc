@@ -15,12 +15,8 @@ class SearchMemory : public Search {
  protected:
   static constexpr uint64_t ceiling = 2u << 20, bound = ceiling + ceiling / 4;
 
-  SearchMemory() { set_ceiling(ceiling); }
+  SearchMemory() { log_.set_ceiling(ceiling); }
 
-  void set_ceiling(uint64_t bytes) {
-    log_.apply(block_of(
-        {}, {encoded({"#" + std::to_string(number::memory_ceiling), std::to_string(bytes)})}));
-  }
   // No two are alike, so each takes more than 160 bytes of an index.
   std::string ids(int count) {
     std::string text;
@@ -66,7 +62,7 @@ TEST_F(SearchMemory, AWriteThatTheIndexesHaveNoRoomForChangesNothing) {
   expect_refused("restore j 0", {ask("dump outside").text});
   EXPECT_EQ(found("dog"), "ab");
   EXPECT_EQ(run("hset a w", {ids(5'000)}), ":0");
-  reload();
+  log_.reload();
 }
 
 TEST_F(SearchMemory, AllIndexesShareTheRoom) {
@@ -77,7 +73,7 @@ TEST_F(SearchMemory, AllIndexesShareTheRoom) {
 
 TEST_F(SearchMemory, AFullNodeLetsIndexedKeysShrink) {
   run("hset a w", {ids(5'000)});
-  set_ceiling(ceiling / 8);
+  log_.set_ceiling(ceiling / 8);
   EXPECT_EQ(run("hdel a t"), ":1");
   EXPECT_EQ(run("rename a d"), "+OK");
   EXPECT_EQ(found("100001"), "d");
@@ -90,7 +86,7 @@ TEST_F(SearchMemory, AKeyThatNoIndexCanHoldIsRefused) {
 }
 
 TEST_F(SearchMemory, AQueryFailsRatherThanMissAKeyThatItsIndexCannotHold) {
-  set_ceiling(0);
+  log_.set_ceiling(0);
   const auto expect_missed = [&](const std::string& key) {
     for (const char* query : {"ft.search j *", "ft.search j cats", "ft.aggregate j * GROUPBY 0"})
       EXPECT_THAT(run(query), HasSubstr("cannot hold the key '" + key + "'")) << query;
@@ -100,7 +96,7 @@ TEST_F(SearchMemory, AQueryFailsRatherThanMissAKeyThatItsIndexCannotHold) {
   run("hset e m none x cats");
   run("ft.create j SCHEMA m NUMERIC x TEXT");
   for (; is_indexing(data()); log_.stamp(log_.now_ms)) expect_missed("d");
-  reload();
+  log_.reload();
   expect_missed("d");
   run("#8 search-omit-unindexable yes");
   EXPECT_EQ(run("ft.search j cats"), "*[:0 ]");
@@ -124,10 +120,10 @@ TEST_F(SearchMemory, AKeyThatCannotBeRefusedWaitsForRoomAndIsFoundMeanwhile) {
   build();
   EXPECT_LT(counted_bytes(data()), bound);
   EXPECT_GT(index().pause.room, 0u);
-  reload();
+  log_.reload();
   EXPECT_FALSE(is_indexing(data()));
   EXPECT_EQ(found("100001 | dog"), "abd");
-  set_ceiling(8 * ceiling);
+  log_.set_ceiling(8 * ceiling);
   build();
   EXPECT_TRUE(index().backlog.empty());
   EXPECT_EQ(found("100001 | dog"), "abd");
@@ -142,46 +138,39 @@ TEST_F(SearchMemory, ANewIndexFailsBeforeAKeyThatIsTooLarge) {
 }
 
 TEST(SearchBelowLevel19, AnIndexThatHasOutgrownMemoryIsDeferredWhenTheLevelRises) {
-  LogDriver log;
-  log.feature_level = 18;
-  const SessionId session = log.open(1);
-  log.apply(block_of({}, {encoded({"#" + std::to_string(number::memory_ceiling), "2000000"})}));
-  log.run(session, {"ft.create", "i", "SCHEMA", "w", "TEXT"});
+  SessionDriver log(18);
+  log.set_ceiling(2'000'000);
+  log.run({"ft.create", "i", "SCHEMA", "w", "TEXT"});
   std::string text;
   for (int i = 0; i < 20'000; ++i) text += std::to_string(i) + " ";
-  EXPECT_EQ(log.run(session, {"hset", "a", "w", text}), ":1\r\n");
+  EXPECT_EQ(log.run({"hset", "a", "w", text}), ":1\r\n");
   EXPECT_EQ(room_to_grow(log.state.data()), 0u);
   log.feature_level = 19;
-  EXPECT_EQ(log.run(session, {"set", "k", "v"}), "+OK\r\n");
-  EXPECT_THAT(log.run(session, {"ft.search", "i", "777", "NOCONTENT"}),
-              HasSubstr("total_results\r\n:1"));
+  EXPECT_EQ(log.run({"set", "k", "v"}), "+OK\r\n");
+  EXPECT_THAT(log.run({"ft.search", "i", "777", "NOCONTENT"}), HasSubstr("total_results\r\n:1"));
 }
 
 TEST(SearchBelowLevel19, AKeyThatWasLeftOutIsNamedWhenTheLevelRises) {
-  LogDriver log;
-  log.feature_level = 18;
-  const SessionId session = log.open(1);
-  log.run(session, {"ft.create", "i", "SCHEMA", "w", "TEXT"});
-  log.run(session, {"hset", "a", "w", std::string(70'000, 'w')});
-  EXPECT_THAT(log.run(session, {"ft.search", "i", "@none:{a}"}), HasSubstr("total_results\r\n:0"));
+  SessionDriver log(18);
+  log.run({"ft.create", "i", "SCHEMA", "w", "TEXT"});
+  log.run({"hset", "a", "w", std::string(70'000, 'w')});
+  EXPECT_THAT(log.run({"ft.search", "i", "@none:{a}"}), HasSubstr("total_results\r\n:0"));
   log.feature_level = 19;
-  EXPECT_THAT(log.run(session, {"ft.search", "i", "*"}), HasSubstr("search-omit-unindexable"));
+  EXPECT_THAT(log.run({"ft.search", "i", "*"}), HasSubstr("search-omit-unindexable"));
 }
 
 TEST(SearchBelowLevel19, AVectorSetCountsAsAHash) {
-  LogDriver log;
-  log.feature_level = 18;
-  const SessionId session = log.open(1);
-  log.run(session, {"vadd", "v", "VALUES", "1", "1", std::string(200, 'n')});
-  log.run(session, {"hset", "h", std::string(200, 'n'), std::string(28, 'v')});
-  const auto usage = [&](const char* key) { return log.run(session, {"memory", "usage", key}); };
+  SessionDriver log(18);
+  log.run({"vadd", "v", "VALUES", "1", "1", std::string(200, 'n')});
+  log.run({"hset", "h", std::string(200, 'n'), std::string(28, 'v')});
+  const auto usage = [&](const char* key) { return log.run({"memory", "usage", key}); };
   EXPECT_EQ(usage("v"), usage("h"));
   log.feature_level = 19;
   EXPECT_NE(usage("v"), usage("h"));
 }
 
 TEST_F(SearchMemory, SlotsLeaveAnIndexAsTheirKeysWould) {
-  set_ceiling(0);
+  log_.set_ceiling(0);
   for (int i = 0; i < 600; ++i) {
     run("hset k" + std::to_string(i), {"w", "dogs running " + ids(2), "t", "all," + ids(1), "n",
                                        i % 50 == 0 ? "none" : std::to_string(i)});
@@ -212,7 +201,7 @@ TEST_F(SearchMemory, AScriptPaysForTheWorkBehindItsCommands) {
   const auto often = [&](const std::string& calls) {
     return run("eval", {"for i = 1, 200 do " + calls + " end return 1", "0"});
   };
-  set_ceiling(0);
+  log_.set_ceiling(0);
   run("#8 script-steps-max 100000");
   run("hset d w", {ids(100)});
   EXPECT_EQ(often("redis.call('hincrby', 'd', 'unindexed', 1)"), ":1");
@@ -221,7 +210,7 @@ TEST_F(SearchMemory, AScriptPaysForTheWorkBehindItsCommands) {
   EXPECT_THAT(often("redis.call('ft.search', 'i', 'absent')"), HasSubstr("budget"));
   for (int i = 1; i <= 200; ++i) run("set " + std::to_string(i), {std::string(1'000, 'v')});
   EXPECT_EQ(often("redis.call('getrange', i, 0, 0)"), ":1");
-  log_.apply(block_of({}, {encoded({"#" + std::to_string(number::tiering), "1"})}));
+  log_.apply_as_leader({"#" + std::to_string(number::tiering), "1"});
   EXPECT_THAT(often("redis.call('getrange', i, 0, 0)"), HasSubstr("budget"));
   EXPECT_EQ(often("redis.call('getrange', 1, 0, 0)"), ":1");
 }

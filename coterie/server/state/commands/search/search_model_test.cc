@@ -5,6 +5,7 @@
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/search/query/answer.h"
 #include "coterie/server/state/snapshot/saved_blocks.h"
+#include "coterie/server/state/testing/words.h"
 #include "coterie/server/state/values/field_types.h"
 
 namespace coterie::state {
@@ -104,8 +105,7 @@ class SearchModel : public Search {
                 "SCORER",
                 scorers[random_.below(6)]};
     if (random_.chance(0.15)) words[1] = "(" + words[1] + ")=>[KNN 5 @v $q]";
-    std::istringstream in(endings[ending]);
-    for (std::string one; in >> one;) words.push_back(one);
+    words.append_range(words_of(endings[ending]));
     return words;
   }
 
@@ -167,8 +167,7 @@ class SearchModel : public Search {
 TEST_F(SearchModel, TheListsGiveTheSameAnswers) { expect_answers_of_model(keys(), 150); }
 
 TEST_F(SearchModel, NeitherAnswersNorChargesDependOnTheHistory) {
-  const State other = load(snapshot_of(log_.state, random_), random_).value();
-  EXPECT_EQ(other.memory_bytes(), log_.state.memory_bytes());
+  const State other = log_.reloaded();
   for (int i = 0; i < 100; ++i) {
     const Words words = request();
     const Outcome own = outcome(keys(), words, 1),

@@ -231,34 +231,30 @@ TEST_F(Search, FoldingJoinsComposedAndDecomposedLetters) {
         EXPECT_EQ(run("ft.search " + index + query + " NOCONTENT"), "*[:2 $x $y ]") << query;
     }
   }
-  reload();
+  log_.reload();
 }
 
 TEST(SearchBelowLevel19, AnIndexKeepsItsFolding) {
-  LogDriver log;
-  log.feature_level = 18;
-  const SessionId session = log.open(1);
-  log.run(session, {"ft.create", "old", "FOLDACCENTS", "SCHEMA", "w", "TEXT"});
-  log.run(session, {"hset", "a", "w", "музей"});
-  EXPECT_THAT(log.run(session, {"ft.search", "old", "музей", "SCORER", "BM25"}), StartsWith("?"));
+  SessionDriver log(18);
+  log.run({"ft.create", "old", "FOLDACCENTS", "SCHEMA", "w", "TEXT"});
+  log.run({"hset", "a", "w", "музей"});
+  EXPECT_THAT(log.run({"ft.search", "old", "музей", "SCORER", "BM25"}), StartsWith("?"));
   log.feature_level = 19;
-  log.run(session, {"hset", "b", "w", "музей"});
-  EXPECT_THAT(log.run(session, {"ft.search", "old", "музей"}), HasSubstr("total_results\r\n:2"));
+  log.run({"hset", "b", "w", "музей"});
+  EXPECT_THAT(log.run({"ft.search", "old", "музей"}), HasSubstr("total_results\r\n:2"));
 }
 
 TEST(SearchBelowLevel18, AnIndexKeepsItsRulesForWords) {
-  LogDriver log;
-  log.feature_level = 17;
-  const SessionId session = log.open(1);
-  log.run(session, {"hset", "a", "w", "“cats” and dogs"});
-  log.run(session, {"ft.create", "old", "SCHEMA", "w", "TEXT"});
-  EXPECT_THAT(log.run(session, {"ft.search", "old", "*", "HIGHLIGHT"}), HasSubstr("not supported"));
+  SessionDriver log(17);
+  log.run({"hset", "a", "w", "“cats” and dogs"});
+  log.run({"ft.create", "old", "SCHEMA", "w", "TEXT"});
+  EXPECT_THAT(log.run({"ft.search", "old", "*", "HIGHLIGHT"}), HasSubstr("not supported"));
   log.feature_level = 18;
-  log.run(session, {"ft.create", "new", "SCHEMA", "w", "TEXT"});
-  EXPECT_THAT(log.run(session, {"ft.search", "old", "cats"}), StartsWith("?"));
-  EXPECT_THAT(log.run(session, {"ft.search", "old", "cats"}), HasSubstr("total_results\r\n:0"));
-  EXPECT_THAT(log.run(session, {"ft.search", "old", "“cats”"}), HasSubstr("total_results\r\n:1"));
-  EXPECT_THAT(log.run(session, {"ft.search", "new", "cats"}), HasSubstr("total_results\r\n:1"));
+  log.run({"ft.create", "new", "SCHEMA", "w", "TEXT"});
+  EXPECT_THAT(log.run({"ft.search", "old", "cats"}), StartsWith("?"));
+  EXPECT_THAT(log.run({"ft.search", "old", "cats"}), HasSubstr("total_results\r\n:0"));
+  EXPECT_THAT(log.run({"ft.search", "old", "“cats”"}), HasSubstr("total_results\r\n:1"));
+  EXPECT_THAT(log.run({"ft.search", "new", "cats"}), HasSubstr("total_results\r\n:1"));
 }
 
 TEST_F(Search, ThereCanBeAThousandIndexes) {
@@ -266,7 +262,7 @@ TEST_F(Search, ThereCanBeAThousandIndexes) {
     ASSERT_EQ(run("ft.create", {std::to_string(i), "PREFIX", "1", "none", "SCHEMA", "t", "TAG"}),
               "+OK");
   EXPECT_THAT(run("ft.create more SCHEMA t TAG"), HasSubstr("at most 1000"));
-  reload();
+  log_.reload();
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 // A state with three small hashes and an index `i` of them.
 #pragma once
 
-#include <sstream>
 #include <string>
 
 #include <gmock/gmock.h>
@@ -11,6 +10,7 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/reply_value.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::state {
 
@@ -25,11 +25,9 @@ class Search : public ::testing::Test {
   }
 
   ReplyValue ask(const std::string& line, const LogDriver::Words& more = {}) {
-    LogDriver::Words words;
-    std::istringstream in(line);
-    for (std::string word; in >> word;) words.push_back(word);
+    LogDriver::Words words = words_of(line);
     words.insert(words.end(), more.begin(), more.end());
-    return ReplyValue::parse(log_.run(session_, words)).as_protocol(2);
+    return log_.reply_to(words).as_protocol(2);
   }
   std::string run(const std::string& line, const LogDriver::Words& more = {}) {
     return ask(line, more).shown();
@@ -47,15 +45,9 @@ class Search : public ::testing::Test {
       run("hset",
           {"k" + std::to_string(i), "m", std::to_string(i), "rest", std::string(4'000, 'x')});
   }
-  void reload() {
-    const uint64_t digest = log_.state.digest(), bytes = log_.state.memory_bytes();
-    log_.state = load(snapshot_of(log_.state, random_), random_).value();
-    EXPECT_EQ(std::pair(log_.state.digest(), log_.state.memory_bytes()), std::pair(digest, bytes));
-  }
 
   Random random_{1};
-  LogDriver log_;
-  SessionId session_ = log_.open(1);
+  SessionDriver log_;
 };
 
 }  // namespace coterie::state
