@@ -56,6 +56,26 @@ Outcome LocalCall::text(std::string_view lines) {
   return Outcome::done;
 }
 
+Outcome LocalCall::bulk(std::string_view bytes) {
+  reply.bulk(bytes);
+  return Outcome::done;
+}
+
+Outcome LocalCall::integer(int64_t value) {
+  reply.integer(value);
+  return Outcome::done;
+}
+
+Outcome LocalCall::null() {
+  reply.null();
+  return Outcome::done;
+}
+
+Outcome LocalCall::raw(std::string_view canonical) {
+  reply.raw(canonical);
+  return Outcome::done;
+}
+
 const LocalCommand& local_part(const CommandDefinition& command) {
   if (command.local == nullptr) return runs<nullptr>;
   return static_cast<const LocalCommand&>(*command.local);

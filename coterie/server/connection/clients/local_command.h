@@ -2,6 +2,7 @@
 // the node. Their functions and definitions are in server/connection/commands.
 #pragma once
 
+#include <concepts>
 #include <string_view>
 
 #include "coterie/base/reply.h"
@@ -36,7 +37,21 @@ struct LocalCall {
   Outcome ok();
   Outcome refuse(std::string_view error);
   Outcome text(std::string_view lines);
+  Outcome bulk(std::string_view bytes);
+  Outcome integer(int64_t value);
+  Outcome null();
+  Outcome raw(std::string_view canonical);
 };
+
+// One pair of a map.
+inline void reply_field(ReplyBuilder& reply, std::string_view name, std::string_view text) {
+  reply.bulk(name);
+  reply.bulk(text);
+}
+void reply_field(ReplyBuilder& reply, std::string_view name, std::integral auto number) {
+  reply.bulk(name);
+  reply.integer(static_cast<int64_t>(number));
+}
 
 inline constexpr std::string_view sharded_meanwhile_error =
     "TRYAGAIN the cluster was sharded after this command was queued";

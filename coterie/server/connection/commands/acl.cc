@@ -44,10 +44,7 @@ state::acl::User shown_rules(const NodeContext& context, const state::Account& a
   return rules;
 }
 
-Outcome run_acl_whoami(LocalCall& call) {
-  call.reply.bulk(call.client.info().user);
-  return Outcome::done;
-}
+Outcome run_acl_whoami(LocalCall& call) { return call.bulk(call.client.info().user); }
 
 Outcome run_acl_users(LocalCall& call) {
   if (waits_for_users(call)) return Outcome::held;
@@ -69,22 +66,16 @@ Outcome run_acl_list(LocalCall& call) {
 }
 
 void write_selector(ReplyBuilder& reply, const state::acl::Selector& selector) {
-  reply.bulk("commands");
-  reply.bulk(commands_text(selector));
-  reply.bulk("keys");
-  reply.bulk(keys_text(selector));
-  reply.bulk("channels");
-  reply.bulk(channels_text(selector));
+  reply_field(reply, "commands", commands_text(selector));
+  reply_field(reply, "keys", keys_text(selector));
+  reply_field(reply, "channels", channels_text(selector));
 }
 
 Outcome run_acl_getuser(LocalCall& call) {
   if (waits_for_users(call)) return Outcome::held;
   ReplyBuilder& reply = call.reply;
   const state::SharedAccount account = call.services.logins().users().named(call.words[2]);
-  if (account == nullptr) {
-    reply.null();
-    return Outcome::done;
-  }
+  if (account == nullptr) return call.null();
   const state::acl::User rules = shown_rules(call.services, *account);
   const std::vector<std::string_view> flags = state::acl::flags_of(rules);
   reply.map(6);
@@ -105,26 +96,18 @@ Outcome run_acl_getuser(LocalCall& call) {
 }
 
 void write_logged_denial(ReplyBuilder& reply, const LoggedDenial& logged, WallTime now) {
-  const auto text = [&](std::string_view name, std::string_view value) {
-    reply.bulk(name);
-    reply.bulk(value);
-  };
-  const auto integer = [&](std::string_view name, auto value) {
-    reply.bulk(name);
-    reply.integer(static_cast<int64_t>(value));
-  };
   reply.map(10);
-  integer("count", logged.count);
-  text("reason", logged.denial.reason_name());
-  text("context", logged.denial.context_name());
-  text("object", logged.denial.object);
-  text("username", logged.denial.user);
+  reply_field(reply, "count", logged.count);
+  reply_field(reply, "reason", logged.denial.reason_name());
+  reply_field(reply, "context", logged.denial.context_name());
+  reply_field(reply, "object", logged.denial.object);
+  reply_field(reply, "username", logged.denial.user);
   reply.bulk("age-seconds");
   reply.real(static_cast<double>(std::max<int64_t>(now.ms - logged.last.ms, 0)) / 1'000);
-  text("client-info", logged.client);
-  integer("entry-id", logged.id);
-  integer("timestamp-created", logged.first.ms);
-  integer("timestamp-last-updated", logged.last.ms);
+  reply_field(reply, "client-info", logged.client);
+  reply_field(reply, "entry-id", logged.id);
+  reply_field(reply, "timestamp-created", logged.first.ms);
+  reply_field(reply, "timestamp-last-updated", logged.last.ms);
 }
 
 Outcome run_acl_log(LocalCall& call) {
@@ -170,8 +153,7 @@ Outcome run_acl_dryrun(LocalCall& call) {
   const std::string denial = state::dry_run_text(state::check_permission(
       account->rules, command_table(), *command, words.subspan(command->name_words)));
   if (denial.empty()) return call.ok();
-  call.reply.bulk(denial);
-  return Outcome::done;
+  return call.bulk(denial);
 }
 
 Outcome run_acl_genpass(LocalCall& call) {
@@ -191,8 +173,7 @@ Outcome run_acl_genpass(LocalCall& call) {
     if (!random) return call.refuse("ERR this node has no source of random bits for passwords");
     password += fmt::format("{:016x}", *random);
   }
-  call.reply.bulk(std::string_view(password).substr(0, digits));
-  return Outcome::done;
+  return call.bulk(std::string_view(password).substr(0, digits));
 }
 
 constexpr uint32_t user_flags = flag_noscript | flag_loading | flag_stale;

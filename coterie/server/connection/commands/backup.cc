@@ -83,9 +83,8 @@ Outcome run_coterie_backup(LocalCall& call) {
     return call.ok();
   }
   if (args.size() == 1 && same_word(args[0], "protection")) {
-    call.reply.integer(int64_t{own_safeguards(call.services)} * 2 +
-                       (encrypts_its_disk(call.services) ? 1 : 0));
-    return Outcome::done;
+    return call.integer(int64_t{own_safeguards(call.services)} * 2 +
+                        (encrypts_its_disk(call.services) ? 1 : 0));
   }
   const auto request = parse_backup_request(args);
   if (!request) return call.refuse(syntax_error);

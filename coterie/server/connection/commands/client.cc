@@ -76,18 +76,12 @@ bool known_type(std::string_view type) {
 }
 
 Outcome run_client_id(LocalCall& call) {
-  call.reply.integer(static_cast<int64_t>(call.client.info().id));
-  return Outcome::done;
+  return call.integer(static_cast<int64_t>(call.client.info().id));
 }
 
 Outcome run_client_getname(LocalCall& call) {
   const std::string& name = call.client.info().name;
-  if (name.empty()) {
-    call.reply.null();
-  } else {
-    call.reply.bulk(name);
-  }
-  return Outcome::done;
+  return name.empty() ? call.null() : call.bulk(name);
 }
 
 Outcome run_client_setname(LocalCall& call) {
@@ -101,17 +95,13 @@ Outcome run_client_setinfo(LocalCall& call) {
   const std::string_view option = call.words[2], value = call.words[3];
   ClientInfo& info = call.client.info();
   const bool is_name = same_word(option, "lib-name"), is_version = same_word(option, "lib-ver");
-  if (!is_name && !is_version) {
-    call.reply.error(fmt::format("ERR Unrecognized option '{}'", option));
-  } else if (const std::string error =
-                 client_name_error(call.services, value, is_name ? "lib-name" : "lib-ver");
-             !error.empty()) {
-    call.reply.error(error);
-  } else {
-    (is_name ? info.client_library : info.client_library_version) = value;
-    call.reply.simple("OK");
-  }
-  return Outcome::done;
+  if (!is_name && !is_version)
+    return call.refuse(fmt::format("ERR Unrecognized option '{}'", option));
+  const std::string error =
+      client_name_error(call.services, value, is_name ? "lib-name" : "lib-ver");
+  if (!error.empty()) return call.refuse(error);
+  (is_name ? info.client_library : info.client_library_version) = value;
+  return call.ok();
 }
 
 Outcome list_by_id(LocalCall& call) {
@@ -124,8 +114,7 @@ Outcome list_by_id(LocalCall& call) {
     if (client != nullptr && listed.insert(*id).second)
       text += describe_client(call.services, *client) + "\n";
   }
-  call.reply.raw(resp::reply_text(text).view());
-  return Outcome::done;
+  return call.text(text);
 }
 
 Outcome run_client_list(LocalCall& call) {
@@ -144,13 +133,11 @@ Outcome run_client_list(LocalCall& call) {
     if (type.empty() || is_type(*client, type))
       text += describe_client(call.services, *client) + "\n";
   }
-  call.reply.raw(resp::reply_text(text).view());
-  return Outcome::done;
+  return call.text(text);
 }
 
 Outcome run_client_info(LocalCall& call) {
-  call.reply.raw(resp::reply_text(describe_client(call.services, call.client) + "\n").view());
-  return Outcome::done;
+  return call.text(describe_client(call.services, call.client) + "\n");
 }
 
 // ON or OFF into `flag`.
@@ -282,14 +269,8 @@ Outcome run_client_kill(LocalCall& call) {
     }
     ++killed;
   }
-  if (!by_address) {
-    call.reply.integer(killed);
-  } else if (killed > 0) {
-    call.reply.simple("OK");
-  } else {
-    call.reply.error(no_such_client_error);
-  }
-  return Outcome::done;
+  if (!by_address) return call.integer(killed);
+  return killed > 0 ? call.ok() : call.refuse(no_such_client_error);
 }
 
 Outcome run_client_unblock(LocalCall& call) {
@@ -338,8 +319,7 @@ Outcome pause_cluster(LocalCall& call, Pause::Mode mode, int64_t ms) {
   const bool is_busy = services.gateway().pending_bytes() > 0;
   if (call.is_asked_by_node()) {
     services.scheduler().prepare_pause(mode, ms);
-    call.reply.bulk(is_busy ? "busy" : "idle");
-    return Outcome::done;
+    return call.bulk(is_busy ? "busy" : "idle");
   }
   if (const std::string_view error = cluster_pause_error(call); !error.empty())
     return call.refuse(error);

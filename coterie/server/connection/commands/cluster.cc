@@ -83,8 +83,7 @@ Reply fail_over(Services& services, Words words) {
 }
 
 Outcome run_failover(LocalCall& call) {
-  call.reply.raw(fail_over(call.services, call.words).view());
-  return Outcome::done;
+  return call.raw(fail_over(call.services, call.words).view());
 }
 
 // As if the client had sent these words.
@@ -178,10 +177,6 @@ void describe_slots(const Services& services, const Topology& topology, ReplyBui
 }
 
 void describe_shards(const Services& services, const Topology& topology, ReplyBuilder& reply) {
-  const auto text = [&reply](std::string_view name, std::string_view value) {
-    reply.bulk(name);
-    reply.bulk(value);
-  };
   const ShownCluster cluster(services, topology);
   reply.array(cluster.shards.size());
   for (const ShownCluster::Shard& shard : cluster.shards) {
@@ -196,15 +191,13 @@ void describe_shards(const Services& services, const Topology& topology, ReplyBu
     reply.array(shard.nodes.size());
     for (const Endpoint& node : shard.nodes) {
       reply.map(7);
-      text("id", node.id);
-      reply.bulk("port");
-      reply.integer(node.port);
-      text("ip", host_for_cluster(node));
-      text("endpoint", host_for_cluster(node));
-      text("role", node.node == shard.nodes.front().node ? "master" : "replica");
-      reply.bulk("replication-offset");
-      reply.integer(node.offset);
-      text("health", node.online ? "online" : "fail");
+      reply_field(reply, "id", node.id);
+      reply_field(reply, "port", node.port);
+      reply_field(reply, "ip", host_for_cluster(node));
+      reply_field(reply, "endpoint", host_for_cluster(node));
+      reply_field(reply, "role", node.node == shard.nodes.front().node ? "master" : "replica");
+      reply_field(reply, "replication-offset", node.offset);
+      reply_field(reply, "health", node.online ? "online" : "fail");
     }
   }
 }
@@ -250,22 +243,18 @@ Outcome run_cluster_replicas(LocalCall& call) {
   return call.refuse(fmt::format("ERR Unknown node {}", id.substr(0, 128)));
 }
 
-Outcome run_myid(LocalCall& call) {
-  call.reply.bulk(Topology(call.services).self.id);
-  return Outcome::done;
-}
+Outcome run_myid(LocalCall& call) { return call.bulk(Topology(call.services).self.id); }
 
 Outcome run_cluster_myshardid(LocalCall& call) {
   const Topology topology(call.services, &call.client);
-  call.reply.bulk(topology.sharded ? topology.self.id : topology.shard_id);
-  return Outcome::done;
+  return call.bulk(topology.sharded ? topology.self.id : topology.shard_id);
 }
 
 Outcome run_cluster_keyslot(LocalCall& call) {
   const node::Catalog* state = call.services.view().catalog();
   const std::string_view key = call.words[2];
-  call.reply.integer(state != nullptr ? state->data().keyspace.slot_of(key) : state::key_slot(key));
-  return Outcome::done;
+  return call.integer(state != nullptr ? state->data().keyspace.slot_of(key)
+                                       : state::key_slot(key));
 }
 
 constexpr auto local_keys_in_slot =
@@ -313,10 +302,7 @@ void describe_instance(const std::string& name, const Endpoint& node, const std:
                        {"flags", node.online ? role : "s_down," + role + ",disconnected"}};
   fields.insert(fields.end(), more.begin(), more.end());
   reply.map(fields.size());
-  for (const auto& [field, value] : fields) {
-    reply.bulk(field);
-    reply.bulk(value);
-  }
+  for (const auto& [field, value] : fields) reply_field(reply, field, value);
 }
 
 void describe_master(const Services& services, const Topology& topology, ReplyBuilder& reply) {

@@ -79,18 +79,11 @@ struct Field {
 void reply_part(ReplyBuilder& reply, std::string_view type, std::string_view keyword,
                 std::initializer_list<Field> fields) {
   reply.map(2);
-  reply.bulk("type");
-  reply.bulk(type);
+  reply_field(reply, "type", type);
   reply.bulk("spec");
   reply.map(fields.size() + (keyword.empty() ? 0 : 1));
-  if (!keyword.empty()) {
-    reply.bulk("keyword");
-    reply.bulk(keyword);
-  }
-  for (const Field& field : fields) {
-    reply.bulk(field.name);
-    reply.integer(field.value);
-  }
+  if (!keyword.empty()) reply_field(reply, "keyword", keyword);
+  for (const Field& field : fields) reply_field(reply, field.name, field.value);
 }
 
 void reply_keys(ReplyBuilder& reply, const state::KeySpecification& keys) {
@@ -160,14 +153,10 @@ void reply_arguments(ReplyBuilder& reply, const std::vector<Argument>& arguments
     if (argument.optional) flags.emplace_back("optional");
     if (argument.multiple) flags.emplace_back("multiple");
     reply.map(3 + (argument.token.empty() ? 0 : 1) + (argument.parts.empty() ? 0 : 1));
-    reply.bulk("name");
-    reply.bulk(name_of(argument));
-    reply.bulk("type");
-    reply.bulk(argument.name == "key" ? "key" : types[static_cast<size_t>(argument.type)]);
-    if (!argument.token.empty()) {
-      reply.bulk("token");
-      reply.bulk(argument.token);
-    }
+    reply_field(reply, "name", name_of(argument));
+    reply_field(reply, "type",
+                argument.name == "key" ? "key" : types[static_cast<size_t>(argument.type)]);
+    if (!argument.token.empty()) reply_field(reply, "token", argument.token);
     reply.bulk("flags");
     reply_words(reply, flags);
     if (!argument.parts.empty()) reply_arguments(reply, argument.parts);
@@ -177,12 +166,9 @@ void reply_arguments(ReplyBuilder& reply, const std::vector<Argument>& arguments
 void reply_docs(ReplyBuilder& reply, const CommandDefinition& command) {
   reply.bulk(command.name);
   reply.map(4);
-  reply.bulk("summary");
-  reply.bulk(command.summary);
-  reply.bulk("since");
-  reply.bulk("0.1.0");
-  reply.bulk("group");
-  reply.bulk(group_of(command));
+  reply_field(reply, "summary", command.summary);
+  reply_field(reply, "since", "0.1.0");
+  reply_field(reply, "group", group_of(command));
   if (command.subcommands.empty())
     return reply_arguments(reply, parse_arguments(command.arguments));
   reply.bulk("subcommands");
@@ -198,8 +184,7 @@ Outcome run_command(LocalCall& call) {
 }
 
 Outcome run_command_count(LocalCall& call) {
-  call.reply.integer(static_cast<int64_t>(public_commands().size()));
-  return Outcome::done;
+  return call.integer(static_cast<int64_t>(public_commands().size()));
 }
 
 Outcome refuse_names(LocalCall& call) {

@@ -49,10 +49,7 @@ Outcome run_config_get(LocalCall& call) {
     });
   }
   call.reply.map(found.size());
-  for (const auto& [name, value] : found) {
-    call.reply.bulk(name);
-    call.reply.bulk(value);
-  }
+  for (const auto& [name, value] : found) reply_field(call.reply, name, value);
   return Outcome::done;
 }
 
@@ -122,19 +119,18 @@ Outcome run_config_set(LocalCall& call) {
       call.services.settings().stand_in != StandIn::no && call.services.nodes() == 1)
     return set_requirepass(call, call.words[3]);
   const Result<Change> change = check_change(call.services.settings(), call.words.subspan(2));
-  if (!change) {
-    call.reply.error(change.error().message);
-  } else if (change->of_cluster.empty()) {
+  if (!change) return call.refuse(change.error().message);
+  if (change->of_cluster.empty()) {
     change_node(call.services, *change);
-    call.reply.simple("OK");
-  } else if (call.in_transaction) {  // with those of the cluster alone it was queued for the log
-    call.reply.error(state::setting_error(
+    return call.ok();
+  }
+  if (call.in_transaction) {  // with those of the cluster alone it was queued for the log
+    return call.refuse(state::setting_error(
         change->of_cluster.begin()->first,
         "within MULTI, set parameters of the cluster and of the node by separate commands"));
-  } else {
-    if (call.client.pipeline().reads_under_way()) return Outcome::held;
-    change_cluster(call, *change);
   }
+  if (call.client.pipeline().reads_under_way()) return Outcome::held;
+  change_cluster(call, *change);
   return Outcome::done;
 }
 
@@ -160,12 +156,8 @@ Outcome run_config_rewrite(LocalCall& call) {
       });
     }
   }
-  if (const Result<void> written = settings.rewrite_file(values); !written) {
-    call.reply.error("ERR Rewriting config file: " + written.error().message);
-  } else {
-    call.reply.simple("OK");
-  }
-  return Outcome::done;
+  const Result<void> written = settings.rewrite_file(values);
+  return written ? call.ok() : call.refuse("ERR Rewriting config file: " + written.error().message);
 }
 
 Outcome run_config_resetstat(LocalCall& call) {

@@ -2,6 +2,7 @@
 // READWRITE.
 #include <algorithm>
 #include <charconv>
+#include <expected>
 
 #include <fmt/format.h>
 
@@ -37,9 +38,8 @@ constexpr std::string_view hello_needs_auth_error =
 
 Outcome run_ping(LocalCall& call) {
   const Client& client = call.client;
-  if (call.words.size() > 2) {
-    call.reply.error(wrong_arity_error("ping"));
-  } else if (client.subscriptions().any() && client.info().protocol == resp::Protocol::resp2) {
+  if (call.words.size() > 2) return call.refuse(wrong_arity_error("ping"));
+  if (client.subscriptions().any() && client.info().protocol == resp::Protocol::resp2) {
     call.reply.array(2);
     call.reply.bulk("pong");
     call.reply.bulk(call.words.size() == 2 ? call.words[1] : std::string_view{});
@@ -51,10 +51,7 @@ Outcome run_ping(LocalCall& call) {
   return Outcome::done;
 }
 
-Outcome run_echo(LocalCall& call) {
-  call.reply.bulk(call.words[1]);
-  return Outcome::done;
-}
+Outcome run_echo(LocalCall& call) { return call.bulk(call.words[1]); }
 
 Outcome run_quit(LocalCall& call) {
   call.services.failovers().stop_notifying(call.client);
@@ -138,18 +135,12 @@ void reply_hello(LocalCall& call) {
   const ClientInfo& info = call.client.info();
   ReplyBuilder& reply = call.reply;
   reply.map(7);
-  reply.bulk("server");
-  reply.bulk("redis");
-  reply.bulk("version");
-  reply.bulk(call.services.settings().redis_version);
-  reply.bulk("proto");
-  reply.integer(static_cast<int64_t>(info.protocol));
-  reply.bulk("id");
-  reply.integer(static_cast<int64_t>(info.id));
-  reply.bulk("mode");
-  reply.bulk(mode_name(call.services, call.client));
-  reply.bulk("role");
-  reply.bulk(appears_as_replica(call.services, call.client) ? "replica" : "master");
+  reply_field(reply, "server", "redis");
+  reply_field(reply, "version", call.services.settings().redis_version);
+  reply_field(reply, "proto", static_cast<int64_t>(info.protocol));
+  reply_field(reply, "id", info.id);
+  reply_field(reply, "mode", mode_name(call.services, call.client));
+  reply_field(reply, "role", appears_as_replica(call.services, call.client) ? "replica" : "master");
   reply.bulk("modules");
   reply.array(0);
 }
@@ -189,33 +180,23 @@ Outcome run_hello(LocalCall& call) {
   return Outcome::done;
 }
 
-// The database that SELECT's argument names. False: there is none, and `error` says why.
-bool parse_db(std::string_view text, uint8_t& db, std::string_view& error) {
+// The database that SELECT's argument names, or the error for the client.
+std::expected<uint8_t, std::string_view> parse_db(std::string_view text) {
   const auto number = state::parse_integer(text);
-  if (!number) {
-    error = "ERR value is not an integer or out of range";
-    return false;
-  }
-  if (*number > INT32_MAX || *number < INT32_MIN) {
-    error = "ERR value is out of range, value must between -2147483648 and 2147483647";
-    return false;
-  }
-  if (*number < 0 || *number >= state::databases) {
-    error = "ERR DB index is out of range";
-    return false;
-  }
-  db = static_cast<uint8_t>(*number);
-  return true;
+  if (!number) return std::unexpected("ERR value is not an integer or out of range");
+  if (*number > INT32_MAX || *number < INT32_MIN)
+    return std::unexpected(
+        "ERR value is out of range, value must between -2147483648 and 2147483647");
+  if (*number < 0 || *number >= state::databases)
+    return std::unexpected("ERR DB index is out of range");
+  return static_cast<uint8_t>(*number);
 }
 
 Outcome run_select(LocalCall& call) {
-  std::string_view error;
-  if (parse_db(call.words[1], call.client.info().db, error)) {
-    call.reply.simple("OK");
-  } else {
-    call.reply.error(error);
-  }
-  return Outcome::done;
+  const auto db = parse_db(call.words[1]);
+  if (!db) return call.refuse(db.error());
+  call.client.info().db = *db;
+  return call.ok();
 }
 
 Outcome run_readonly(LocalCall& call) {
@@ -242,9 +223,7 @@ constexpr auto local_hello = LocalCommand(run_hello).hiding(is_secret_of_hello);
 
 // The commands that are queued behind it are encoded for its database.
 void queue_select(Services& /*services*/, Transaction& transaction, Words words) {
-  uint8_t db = 0;
-  std::string_view error;
-  if (parse_db(words[1], db, error)) transaction.select(db);
+  if (const auto db = parse_db(words[1])) transaction.select(*db);
   transaction.queue_local(words);
 }
 

@@ -26,10 +26,8 @@ using enum state::CommandFlag;
 using state::CommandDefinition;
 
 Outcome run_coterie_status(LocalCall& call) {
-  if (call.words.size() == 3 && same_word(call.words[2], "work") && call.services.work_status) {
-    call.reply.bulk(call.services.work_status(call.client.info().account.get()));
-    return Outcome::done;
-  }
+  if (call.words.size() == 3 && same_word(call.words[2], "work") && call.services.work_status)
+    return call.bulk(call.services.work_status(call.client.info().account.get()));
   const bool with_digest = call.words.size() == 3 && same_word(call.words[2], "digest");
   if (call.words.size() > 2 && !with_digest) return call.refuse(syntax_error);
   const node::NodeView& view = call.services.view();
@@ -52,14 +50,10 @@ Outcome run_coterie_transfer(LocalCall& call) {
   } else if (call.words.size() > 3) {
     return call.refuse("ERR wrong number of arguments for 'coterie|transfer' command");
   }
-  if (call.services.administration().transfer_leadership(to)) {
-    call.reply.simple("OK");
-  } else {
-    call.reply.error(
-        "ERR this node does not lead, or cannot hand over to that node: ask the leader (COTERIE "
-        "STATUS)");
-  }
-  return Outcome::done;
+  if (call.services.administration().transfer_leadership(to)) return call.ok();
+  return call.refuse(
+      "ERR this node does not lead, or cannot hand over to that node: ask the leader (COTERIE "
+      "STATUS)");
 }
 
 Outcome run_coterie_resettime(LocalCall& call) {

@@ -64,8 +64,7 @@ Outcome run_cursor_read(LocalCall& call) {
   const uint32_t user = owner_of_cursors(call.client);
   if (const auto args = cursors.next_request(id, user, call.services.now().monotonic))
     return read_next_portion(call, *args);
-  call.reply.raw(cursors.read(id, user, call.services.now().monotonic).view());
-  return Outcome::done;
+  return call.raw(cursors.read(id, user, call.services.now().monotonic).view());
 }
 
 Outcome run_cursor_del(LocalCall& call) {

@@ -55,27 +55,17 @@ Outcome run_waiteventual(LocalCall& call) {
   return Outcome::done;
 }
 
-void backlog_field(ReplyBuilder& reply, std::string_view name, std::string_view text) {
-  reply.bulk(name);
-  reply.bulk(text);
-}
-
-void backlog_field(ReplyBuilder& reply, std::string_view name, std::integral auto number) {
-  reply.bulk(name);
-  reply.integer(static_cast<int64_t>(number));
-}
-
 void reply_failure(ReplyBuilder& reply, const state::EventualFailure& failure) {
   reply.map(9);
-  backlog_field(reply, "id", state::eventual_id(failure.stream, failure.number));
-  backlog_field(reply, "node", failure.node.value);
-  backlog_field(reply, "accepted-ms", failure.accepted_ms);
-  backlog_field(reply, "applied-ms", failure.applied_ms);
-  backlog_field(reply, "user", failure.user);
-  backlog_field(reply, "db", failure.db);
-  backlog_field(reply, "command", failure.command);
-  backlog_field(reply, "key", failure.key);
-  backlog_field(reply, "error", failure.error);
+  reply_field(reply, "id", state::eventual_id(failure.stream, failure.number));
+  reply_field(reply, "node", failure.node.value);
+  reply_field(reply, "accepted-ms", failure.accepted_ms);
+  reply_field(reply, "applied-ms", failure.applied_ms);
+  reply_field(reply, "user", failure.user);
+  reply_field(reply, "db", failure.db);
+  reply_field(reply, "command", failure.command);
+  reply_field(reply, "key", failure.key);
+  reply_field(reply, "error", failure.error);
 }
 
 constexpr CommandDefinition eventual_client_definitions[] = {
@@ -107,11 +97,11 @@ Outcome run_coterie_backlog(LocalCall& call) {
   const node::EventualStatus status = call.services.view().status().eventual;
   ReplyBuilder& reply = call.reply;
   reply.map(6);
-  backlog_field(reply, "commands", status.commands);
-  backlog_field(reply, "bytes", status.bytes);
-  backlog_field(reply, "oldest-ms", status.oldest ? status.oldest->ms : 0);
-  backlog_field(reply, "waits-for", status.waits_for);
-  backlog_field(reply, "failed", status.failed);
+  reply_field(reply, "commands", status.commands);
+  reply_field(reply, "bytes", status.bytes);
+  reply_field(reply, "oldest-ms", status.oldest ? status.oldest->ms : 0);
+  reply_field(reply, "waits-for", status.waits_for);
+  reply_field(reply, "failed", status.failed);
   reply.bulk("failures");
   const node::Catalog* state = call.services.view().catalog();
   const state::EventualMarks* marks = state != nullptr ? state->data().eventual.get() : nullptr;

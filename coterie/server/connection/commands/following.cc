@@ -25,9 +25,9 @@ struct FollowerReport {
 
 void describe_follower(const FollowerReport& follower, Instant now, ReplyBuilder& reply) {
   reply.map(6);
-  reply.bulk("address"), reply.bulk(follower.who.address());
-  reply.bulk("target"), reply.bulk(follower.who.target_name);
-  reply.bulk("state"), reply.bulk(follower.state);
+  reply_field(reply, "address", follower.who.address());
+  reply_field(reply, "target", follower.who.target_name);
+  reply_field(reply, "state", follower.state);
   reply.bulk("resumed"), reply.boolean(follower.has_resumed);
   reply.bulk("lag_ms");
   if (follower.complete_at) {

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/node_facts.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
@@ -91,10 +92,7 @@ Outcome run_hotkeys_start(LocalCall& call) {
 
 Outcome run_hotkeys_stop(LocalCall& call) {
   if (!ask_about_hot_keys(call)) return Outcome::held;
-  if (!tracks_hot_keys(call.services)) {
-    call.reply.null();
-    return Outcome::done;
-  }
+  if (!tracks_hot_keys(call.services)) return call.null();
   call.services.recorder().hot_keys->stop(call.services.now().monotonic);
   return call.ok();
 }
@@ -131,21 +129,17 @@ std::vector<std::pair<std::string_view, uint64_t>> hot_key_totals(const HotKeySe
 void reply_hot_keys(HotKeySession& session, const HotKeyFigures& figures, Instant now,
                     ReplyBuilder& reply) {
   const HotKeyOptions& options = session.options;
-  const auto number = [&](std::string_view name, uint64_t value) {
-    reply.bulk(name);
-    reply.integer(static_cast<int64_t>(value));
-  };
   const auto list = [&](std::string_view name, std::span<const WeighedKey> keys, uint64_t unit) {
     keys = keys.first(std::min<size_t>(keys.size(), options.count));
     reply.bulk(name);
     reply.array(keys.size() * 2);
-    for (const WeighedKey& one : keys) number(one.key, one.weight / unit);
+    for (const WeighedKey& one : keys) reply_field(reply, one.key, one.weight / unit);
   };
   const auto totals = hot_key_totals(session, figures, now);
   reply.array(1);
   reply.map(3 + totals.size() + (options.cpu ? 1 : 0) + (options.net ? 1 : 0));
-  number("tracking-active", session.is_active(now) ? 1 : 0);
-  number("sample-ratio", options.sample);
+  reply_field(reply, "tracking-active", session.is_active(now) ? 1 : 0);
+  reply_field(reply, "sample-ratio", options.sample);
   const auto ranges =
       options.slots.empty() ? state::SlotRanges{{0, state::slots - 1}} : options.slots;
   reply.bulk("selected-slots");
@@ -155,7 +149,7 @@ void reply_hot_keys(HotKeySession& session, const HotKeyFigures& figures, Instan
     reply.integer(first);
     if (first != last) reply.integer(last);
   }
-  for (const auto& [name, value] : totals) number(name, value);
+  for (const auto& [name, value] : totals) reply_field(reply, name, value);
   if (options.cpu) list("by-cpu-time-us", figures.cpu_ns.keys, 1'000);
   if (options.net) list("by-net-bytes", figures.net_bytes.keys, 1);
 }
@@ -164,15 +158,9 @@ Outcome run_hotkeys_get(LocalCall& call) {
   const auto answers = ask_about_hot_keys(call);
   if (!answers) return Outcome::held;
   HotKeySession* session = call.services.recorder().hot_keys.get();
-  if (session == nullptr) {
-    call.reply.null();
-    return Outcome::done;
-  }
+  if (session == nullptr) return call.null();
   HotKeyFigures figures = session->figures();
-  if (call.is_asked_by_node()) {
-    call.reply.bulk(to_wire(figures).view());
-    return Outcome::done;
-  }
+  if (call.is_asked_by_node()) return call.bulk(to_wire(figures).view());
   for (const std::string& answer : *answers) {
     if (const auto other = from_wire<HotKeyFigures>(Payload::copy_of(answer))) figures.add(*other);
   }

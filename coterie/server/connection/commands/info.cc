@@ -554,8 +554,7 @@ Outcome run_info(LocalCall& call) {
     if (!text.empty() && !lines.empty()) text += "\r\n";
     text += lines;
   }
-  call.reply.raw(resp::reply_text(text).view());
-  return Outcome::done;
+  return call.text(text);
 }
 
 Outcome run_role(LocalCall& call) {

@@ -78,8 +78,7 @@ Outcome run_object_usage(LocalCall& call) {
   }
   if (call.in_transaction) {
     const std::optional<Usage> usage = usage_here(call.services, db, call.words[2]);
-    call.reply.raw(usage_reply(call.services, usage, frequency).view());
-    return Outcome::done;
+    return call.raw(usage_reply(call.services, usage, frequency).view());
   }
   if (client.pipeline().waiting()) return Outcome::held;
   if (const auto stopped = call.services.bounded_reads().stop_read(client)) return *stopped;

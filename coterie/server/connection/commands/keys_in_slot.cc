@@ -22,8 +22,7 @@ namespace {
 Outcome ask_group_for_keys(LocalCall& call, uint16_t slot, Words count) {
   if (call.in_transaction) {
     if (call.group_answer.empty()) return call.refuse(sharded_meanwhile_error);
-    call.reply.raw(call.group_answer.view());
-    return Outcome::done;
+    return call.raw(call.group_answer.view());
   }
   const std::string key = state::some_key_in(slot);
   std::vector<std::string_view> args{key};

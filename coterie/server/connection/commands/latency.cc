@@ -50,8 +50,7 @@ Outcome run_slowlog_get(LocalCall& call) {
 }
 
 Outcome run_slowlog_len(LocalCall& call) {
-  call.reply.integer(std::ssize(call.services.recorder().slow_log));
-  return Outcome::done;
+  return call.integer(std::ssize(call.services.recorder().slow_log));
 }
 
 Outcome run_slowlog_reset(LocalCall& call) {
@@ -95,8 +94,7 @@ Outcome run_latency_reset(LocalCall& call) {
   const int64_t before = std::ssize(events);
   if (call.words.size() == 2) events.clear();
   for (const std::string_view event : call.words.subspan(2)) events.erase(event);
-  call.reply.integer(before - std::ssize(events));
-  return Outcome::done;
+  return call.integer(before - std::ssize(events));
 }
 
 std::string summary_of(std::string_view event, const LatencySpikes& spikes) {
@@ -151,8 +149,7 @@ void reply_histogram(ReplyBuilder& reply, const LatencyHistogram& histogram) {
     if (below > seen) steps[bound.ns / 1'000] = seen = below;
   }
   reply.map(2);
-  reply.bulk("calls");
-  reply.integer(static_cast<int64_t>(histogram.count()));
+  reply_field(reply, "calls", histogram.count());
   reply.bulk("histogram_usec");
   reply.map(steps.size());
   for (const auto& [bound, calls] : steps) {

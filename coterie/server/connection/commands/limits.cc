@@ -9,6 +9,7 @@
 
 #include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/node_facts.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/node/messages/shards.h"
@@ -71,16 +72,6 @@ QuotaFigures figures_of_quota(const state::StateData& data, const state::Quota& 
   return {used, credit, used > quota.bytes_max ? "full" : counted ? "ok" : "counting"};
 }
 
-void reply_named_number(ReplyBuilder& reply, std::string_view name, uint64_t number) {
-  reply.bulk(name);
-  reply.integer(static_cast<int64_t>(number));
-}
-
-void reply_named_text(ReplyBuilder& reply, std::string_view name, std::string_view text) {
-  reply.bulk(name);
-  reply.bulk(text);
-}
-
 }  // namespace
 
 Outcome run_coterie_change_limits(LocalCall& call) {
@@ -110,10 +101,7 @@ Outcome run_coterie_setlimits(LocalCall& call) {
 Outcome run_coterie_order(LocalCall& call) {
   using enum ClientInfo::Order;
   ClientInfo& info = call.client.info();
-  if (call.words.size() == 2) {
-    call.reply.bulk(info.has_order_per_group() ? "group" : "strict");
-    return Outcome::done;
-  }
+  if (call.words.size() == 2) return call.bulk(info.has_order_per_group() ? "group" : "strict");
   constexpr std::pair<std::string_view, ClientInfo::Order> orders[] = {
       {"strict", strict}, {"group", per_group}, {"default", of_user}};
   for (const auto& [word, order] : orders) {
@@ -133,17 +121,17 @@ Outcome run_coterie_quotas(LocalCall& call) {
   for (const state::Quota* quota : quotas) {
     const QuotaFigures figures = figures_of_quota(data, *quota, groups);
     call.reply.map(6);
-    reply_named_text(call.reply, "name", quota->name);
-    reply_named_text(call.reply, "prefix", quota->prefix);
+    reply_field(call.reply, "name", quota->name);
+    reply_field(call.reply, "prefix", quota->prefix);
     call.reply.bulk("db");
     if (quota->db) {
       call.reply.integer(*quota->db);
     } else {
       call.reply.null();
     }
-    reply_named_number(call.reply, "limit", quota->bytes_max);
-    reply_named_number(call.reply, "used", figures.used);
-    reply_named_text(call.reply, "status", figures.status);
+    reply_field(call.reply, "limit", quota->bytes_max);
+    reply_field(call.reply, "used", figures.used);
+    reply_field(call.reply, "status", figures.status);
   }
   return Outcome::done;
 }
@@ -154,12 +142,12 @@ Outcome run_coterie_limits(LocalCall& call) {
   if (limits == nullptr) return Outcome::done;
   for (const auto& [user, limit] : limits->by_name) {
     call.reply.map(limit.order_per_group ? 6 : 5);
-    reply_named_text(call.reply, "user", user);
-    reply_named_number(call.reply, "connections", static_cast<uint64_t>(limit.connections_max));
-    reply_named_number(call.reply, "rate", static_cast<uint64_t>(limit.request_rate));
-    reply_named_text(call.reply, "from", limit.from.text());
-    reply_named_number(call.reply, "connected", call.services.tenants().connections_of(user));
-    if (limit.order_per_group) reply_named_text(call.reply, "order", "group");
+    reply_field(call.reply, "user", user);
+    reply_field(call.reply, "connections", limit.connections_max);
+    reply_field(call.reply, "rate", limit.request_rate);
+    reply_field(call.reply, "from", limit.from.text());
+    reply_field(call.reply, "connected", call.services.tenants().connections_of(user));
+    if (limit.order_per_group) reply_field(call.reply, "order", "group");
   }
   return Outcome::done;
 }

@@ -32,32 +32,24 @@ std::string_view member_state(const node::MemberStatus& member) {
 Outcome list_members(LocalCall& call) {
   const node::NodeStatus status = call.services.view().status();
   ReplyBuilder& reply = call.reply;
-  const auto number = [&](std::string_view name, uint64_t value) {
-    reply.bulk(name);
-    reply.integer(static_cast<int64_t>(value));
-  };
-  const auto text = [&](std::string_view name, std::string_view value) {
-    reply.bulk(name);
-    reply.bulk(value);
-  };
   const auto voters = std::ranges::count(status.members, true, &node::MemberStatus::voter);
   reply.map(6);
-  text("cluster", status.cluster);
-  number("version", status.roster_version);
-  number("leader", status.leader.value);
-  number("majority", static_cast<uint64_t>(voters / 2 + 1));
-  number("commit", status.commit.value);
+  reply_field(reply, "cluster", status.cluster);
+  reply_field(reply, "version", status.roster_version);
+  reply_field(reply, "leader", status.leader.value);
+  reply_field(reply, "majority", voters / 2 + 1);
+  reply_field(reply, "commit", status.commit.value);
   reply.bulk("members");
   reply.array(status.members.size());
   for (const node::MemberStatus& member : status.members) {
     reply.map(7);
-    number("node", member.node.value);
-    text("role", member_role(member, status.leader));
-    number("votes", member.voter ? 1 : 0);
-    text("state", member_state(member));
-    number("log", (member.node == status.node ? status.commit : member.reported).value);
-    text("peer", member.peer_address);
-    text("resp", member.resp_address);
+    reply_field(reply, "node", member.node.value);
+    reply_field(reply, "role", member_role(member, status.leader));
+    reply_field(reply, "votes", member.voter ? 1 : 0);
+    reply_field(reply, "state", member_state(member));
+    reply_field(reply, "log", (member.node == status.node ? status.commit : member.reported).value);
+    reply_field(reply, "peer", member.peer_address);
+    reply_field(reply, "resp", member.resp_address);
   }
   return Outcome::done;
 }

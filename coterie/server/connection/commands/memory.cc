@@ -49,10 +49,7 @@ Outcome run_memory_stats(LocalCall& call) {
       {"fragmentation", ratio(memory.resident_bytes, memory.allocated_bytes)},
   };
   call.reply.map(std::size(counts) + std::size(ratios));
-  for (const auto& [name, value] : counts) {
-    call.reply.bulk(name);
-    call.reply.integer(static_cast<int64_t>(value));
-  }
+  for (const auto& [name, value] : counts) reply_field(call.reply, name, value);
   for (const auto& [name, value] : ratios) {
     call.reply.bulk(name);
     call.reply.real(value);

@@ -96,15 +96,14 @@ Outcome run_pubsub_numsub(LocalCall& call) {
   call.reply.array(channels.size() * 2);
   for (std::string_view channel : channels) {
     const auto* subscribers = counted_subscriptions(call).subscribers(channel, kind);
-    call.reply.bulk(channel);
-    call.reply.integer(subscribers == nullptr ? 0 : static_cast<int64_t>(subscribers->size()));
+    reply_field(call.reply, channel,
+                subscribers == nullptr ? 0 : static_cast<int64_t>(subscribers->size()));
   }
   return Outcome::done;
 }
 
 Outcome run_pubsub_numpat(LocalCall& call) {
-  call.reply.integer(static_cast<int64_t>(counted_subscriptions(call).patterns()));
-  return Outcome::done;
+  return call.integer(static_cast<int64_t>(counted_subscriptions(call).patterns()));
 }
 
 Outcome run_subscribe(LocalCall& call) { return subscribe(call, channel_kind); }

@@ -98,8 +98,7 @@ Outcome run_bgrewriteaof(LocalCall& call) {
 }
 
 Outcome run_lastsave(LocalCall& call) {
-  call.reply.integer(save_status(call.services).last.ms / 1'000);
-  return Outcome::done;
+  return call.integer(save_status(call.services).last.ms / 1'000);
 }
 
 // The log is always ended cleanly, so NOSAVE loses nothing and FORCE has nothing to override.

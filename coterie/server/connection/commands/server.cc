@@ -58,9 +58,7 @@ Outcome debug_protocol(LocalCall& call) {
   std::string error = "ERR Wrong protocol type name. Please use one of the following:";
   for (const auto& [type, sample] : samples) {
     error.append(" ").append(type);
-    if (!same_word(call.words[2], type)) continue;
-    call.reply.raw(sample);
-    return Outcome::done;
+    if (same_word(call.words[2], type)) return call.raw(sample);
   }
   return call.refuse(error);
 }
@@ -135,12 +133,9 @@ Outcome run_module_list(LocalCall& call) {
   call.reply.array(module_names.size());
   for (const std::string_view name : module_names) {
     call.reply.map(4);
-    call.reply.bulk("name");
-    call.reply.bulk(name);
-    call.reply.bulk("ver");
-    call.reply.integer(module_version);
-    call.reply.bulk("path");
-    call.reply.bulk("");
+    reply_field(call.reply, "name", name);
+    reply_field(call.reply, "ver", module_version);
+    reply_field(call.reply, "path", "");
     call.reply.bulk("args");
     call.reply.array(0);
   }

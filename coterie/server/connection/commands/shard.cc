@@ -203,9 +203,8 @@ Outcome run_coterie_shard(LocalCall& call) {
   if (call.client.pipeline().waiting()) return Outcome::held;
   if (call.services.view().catalog() == nullptr) return call.refuse(not_in_cluster);
   if (lists) {
-    call.reply.bulk(shards_json(*shards, call.services.view().status(),
-                                call.services.view().snapshot()->data()));
-    return Outcome::done;
+    return call.bulk(shards_json(*shards, call.services.view().status(),
+                                 call.services.view().snapshot()->data()));
   }
   const node::Ticket ticket = shards->change(*change);
   if (ticket == 0) return call.refuse(not_in_cluster);
@@ -217,10 +216,7 @@ Outcome run_coterie_shard(LocalCall& call) {
 Outcome run_coterie_prefixes(LocalCall& call) {
   Services& services = call.services;
   std::vector<PrefixCounts> counts{services.prefix_finder().counts(services.now().monotonic)};
-  if (call.is_asked_by_node()) {
-    call.reply.bulk(to_wire(counts[0]).view());
-    return Outcome::done;
-  }
+  if (call.is_asked_by_node()) return call.bulk(to_wire(counts[0]).view());
   if (services.view().catalog() == nullptr) return call.refuse(not_in_cluster);
   const auto answers = services.other_nodes().inquire(call.client, {"coterie", "prefixes"});
   if (!answers) return Outcome::held;

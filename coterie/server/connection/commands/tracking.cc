@@ -189,8 +189,7 @@ Outcome run_client_caching(LocalCall& call) {
 }
 
 Outcome run_client_getredir(LocalCall& call) {
-  call.reply.integer(redirection(tracking_of(call)));
-  return Outcome::done;
+  return call.integer(redirection(tracking_of(call)));
 }
 
 Outcome run_client_trackinginfo(LocalCall& call) {
@@ -213,8 +212,7 @@ Outcome run_client_trackinginfo(LocalCall& call) {
   for (const auto& [name, holds] : flags) {
     if (holds) call.reply.bulk(name);
   }
-  call.reply.bulk("redirect");
-  call.reply.integer(redirection(client));
+  reply_field(call.reply, "redirect", redirection(client));
   call.reply.bulk("prefixes");
   call.reply.array(options.prefixes.size());
   for (const std::string& prefix : options.prefixes) call.reply.bulk(prefix);

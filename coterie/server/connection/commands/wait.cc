@@ -27,10 +27,8 @@ Outcome await(LocalCall& call, node::ReplicasWanted wanted) {
   if (*timeout_ms < 0) return call.refuse("ERR timeout is negative");
   if (call.services.now().wall.ms > INT64_MAX - *timeout_ms)
     return call.refuse("ERR timeout is out of range");
-  if (call.in_transaction) {
-    call.reply.raw(call.services.durability().count_replicas(wanted.synced).view());
-    return Outcome::done;
-  }
+  if (call.in_transaction)
+    return call.raw(call.services.durability().count_replicas(wanted.synced).view());
   if (call.client.pipeline().waiting()) return Outcome::held;
   if (*timeout_ms > 0 && *timeout_ms < century_ms) wanted.timeout = milliseconds(*timeout_ms);
   if (awaits_followers(call, wanted)) return Outcome::done;

@@ -141,9 +141,8 @@ Outcome run_coterie_undrain(LocalCall& call) {
 Outcome run_coterie_drains(LocalCall& call) {
   const node::NodeStatus status = call.services.view().status();
   const state::Drains& drains = call.services.cluster_settings().drains;
-  call.reply.bulk(drains_json(status, drains, call.services.view().leader(),
-                              call.services.administration().shards()));
-  return Outcome::done;
+  return call.bulk(drains_json(status, drains, call.services.view().leader(),
+                               call.services.administration().shards()));
 }
 
 // Reads that were pipelined behind a refused one must not be served stale.
@@ -168,8 +167,7 @@ Outcome run_coterie_readtoken(LocalCall& call) {
               {view.cluster(), view.summary().applied, call.services.gateway().group_indexes()});
   ReadToken token{view.cluster(), bounds.after};
   if (!bounds.lacks_groups) token.groups = std::move(bounds.after_in_groups);
-  call.reply.bulk(token.text());
-  return Outcome::done;
+  return call.bulk(token.text());
 }
 
 std::string zone_info(const node::NodeStatus& status) {
