@@ -1,7 +1,6 @@
 // Random rules and requests, for Coterie's access control and for a real Redis: the errors of ACL
 // SETUSER, the fields of ACL GETUSER and the verdicts of ACL DRYRUN must be the same.
 #include <map>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -18,6 +17,7 @@
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/testing/redis_server.h"
 #include "coterie/server/state/testing/reply_value.h"
+#include "coterie/server/state/testing/words.h"
 
 namespace coterie::server {
 namespace {
@@ -139,8 +139,8 @@ class AclComparison : public ::testing::Test {
   // Each KEY becomes some name.
   Texts filled(const std::string& form) {
     Texts words;
-    std::istringstream in(form);
-    for (std::string word; in >> word;) words.push_back(word == "KEY" ? some_name() : word);
+    for (const std::string& word : state::words_of(form))
+      words.push_back(word == "KEY" ? some_name() : word);
     return words;
   }
 

@@ -26,11 +26,7 @@ class Administration : public ::testing::Test {
  protected:
   std::string run(TestClient& who, const std::string& lines) {
     who.send(lines + "\r\n");
-    return settled(who);
-  }
-  std::string settled(TestClient& who) {
-    node.gateway.run_until_idle(node.hub);
-    return who.take();
+    return node.settled(who);
   }
   void turn_at(Duration time) { node.hub.turn({Instant{} + time, {}}); }
   std::string unblock() {
@@ -46,7 +42,7 @@ TEST_F(Administration, APauseOfWritesKeepsTheOrderOfAPipeline) {
   EXPECT_EQ(run(client, "EXISTS k\nINCR k\nEXISTS k"), ":0\r\n");
   EXPECT_THAT(run(admin, "INFO clients"), HasSubstr("blocked_clients:1"));
   run(admin, "CLIENT UNPAUSE");
-  EXPECT_EQ(settled(client), ":1\r\n:1\r\n");
+  EXPECT_EQ(node.settled(client), ":1\r\n:1\r\n");
 }
 
 TEST_F(Administration, APauseHoldsBackOnlyTransactionsThatWrite) {
@@ -55,7 +51,7 @@ TEST_F(Administration, APauseHoldsBackOnlyTransactionsThatWrite) {
   EXPECT_EQ(run(client, "EXEC"), "");
   EXPECT_EQ(run(admin, "MULTI\nEXISTS k\nEXEC"), "+OK\r\n+QUEUED\r\n*1\r\n:0\r\n");
   turn_at(seconds(1));
-  EXPECT_EQ(settled(client), "*1\r\n:1\r\n");
+  EXPECT_EQ(node.settled(client), "*1\r\n:1\r\n");
 }
 
 TEST_F(Administration, APauseHoldsBackOnlyScriptsThatMayWrite) {
@@ -76,7 +72,7 @@ TEST_F(Administration, OfTwoPausesTheStricterAndLongerHolds) {
 TEST_F(Administration, APauseIsConfirmedAfterTheWritesUnderWay) {
   client.ask({"INCR", "k"});
   EXPECT_EQ(admin.call({"CLIENT", "PAUSE", "1000", "WRITE"}), "");
-  EXPECT_EQ(settled(admin), "+OK\r\n");
+  EXPECT_EQ(node.settled(admin), "+OK\r\n");
   EXPECT_EQ(client.take(), ":1\r\n");
 }
 

@@ -61,7 +61,7 @@ class ShardedGateway final : public FakeGateway, public node::Shards {
   std::vector<GroupId> shown;
 };
 
-class ClusterPort : public ::testing::Test, public StreamHost {
+class ClusterPort : public ::testing::Test {
  protected:
   using Commands = std::vector<std::vector<std::string>>;
 
@@ -71,18 +71,11 @@ class ClusterPort : public ::testing::Test, public StreamHost {
     return settings;
   }
 
-  void touch() override {}
-  size_t unsent_bytes() const override { return 0; }
-  SocketFacts socket() const override { return {.cluster_port = at_cluster_port_}; }
-
   // What a new connection is answered at once. A command that is passed on has no answer yet.
   std::string send(const Commands& commands) {
-    const auto connection = node_.hub.accept("127.0.0.1:50000", *this);
-    for (const auto& words : commands) connection->on_bytes(request(words));
-    std::string reply;
-    for (const Payload& piece : connection->all_output()) reply += piece.view();
-    connection->on_disconnect();
-    return reply;
+    TestClient client(node_.hub, "127.0.0.1:50000", {.cluster_port = at_cluster_port_});
+    for (const auto& words : commands) client.ask(words);
+    return client.take();
   }
   std::string call(const std::vector<std::string>& words) { return send({words}); }
   void pass(Duration time, bool keeps_up = true) {
@@ -124,20 +117,12 @@ TEST_F(ClusterPort, TheOrdinaryPortStaysOneShardThatNeverRedirects) {
 }
 
 TEST(ClusterPortWithoutShards, ShowsOneShardWithItsOwnPorts) {
-  struct Host final : StreamHost {
-    void touch() override {}
-    size_t unsent_bytes() const override { return 0; }
-    SocketFacts socket() const override { return {.cluster_port = true}; }
-  } host;
   TestNode<ShardedGateway> node;
   node.gateway.sharded = false;
-  const auto connection = node.hub.accept("127.0.0.1:50000", host);
-  connection->on_bytes(request({"CLUSTER", "SLOTS"}) + request({"GET", "a"}));
-  std::string reply;
-  for (const Payload& piece : connection->all_output()) reply += piece.view();
-  connection->on_disconnect();
-  EXPECT_THAT(reply, AllOf(StartsWith("*1\r\n*5\r\n:0\r\n:16383\r\n"), Not(HasSubstr("7379")),
-                           Not(HasSubstr("MOVED"))));
+  TestClient client(node.hub, "127.0.0.1:50000", {.cluster_port = true});
+  client.send(request({"CLUSTER", "SLOTS"}) + request({"GET", "a"}));
+  EXPECT_THAT(client.take(), AllOf(StartsWith("*1\r\n*5\r\n:0\r\n:16383\r\n"),
+                                   Not(HasSubstr("7379")), Not(HasSubstr("MOVED"))));
 }
 
 TEST_F(ClusterPort, RedirectsACommandWhoseKeysAreAllAtOneOtherNode) {

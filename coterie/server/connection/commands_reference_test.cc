@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/test_golden.h"
+#include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/traits.h"
@@ -67,14 +68,8 @@ std::string_view class_of(const CommandDefinition& command) {
   return {};
 }
 
-std::string upper_of(std::string_view name) {
-  std::string upper(name);
-  for (char& c : upper) c = static_cast<char>(c >= 'a' && c <= 'z' ? c - 32 : c);
-  return upper;
-}
-
 std::string syntax_of(const CommandDefinition& command) {
-  return fmt::format("{}{}{}", upper_of(command.name), command.arguments.empty() ? "" : " ",
+  return fmt::format("{}{}{}", upper_case(command.name), command.arguments.empty() ? "" : " ",
                      command.arguments);
 }
 
@@ -88,7 +83,7 @@ std::string item(const Group& group, std::string_view title) {
   for (const CommandDefinition* command : command_table().all()) {
     if (is_listed(*command) && class_of(*command) == title &&
         name_of(command->family) == group.name)
-      names.push_back(group.shows_syntax ? syntax_of(*command) : upper_of(command->name));
+      names.push_back(group.shows_syntax ? syntax_of(*command) : upper_case(command->name));
   }
   if (names.empty()) return {};
   std::ranges::sort(names);
@@ -101,7 +96,7 @@ std::string cluster_port_section() {
   std::vector<std::string> shares, changes;
   for (const CommandDefinition* command : commands_and_subcommands()) {
     if (command->at_cluster_port == state::AtClusterPort::whole_cluster) continue;
-    std::string name = upper_of(command->name);
+    std::string name = upper_case(command->name);
     std::ranges::replace(name, '|', ' ');
     (command->at_cluster_port == state::AtClusterPort::own_share ? shares : changes)
         .push_back(name);
@@ -156,7 +151,7 @@ TEST(CommandsReference, HasEveryPublicCommand) {
   const std::string text = page();
   for (const CommandDefinition* command : command_table().all()) {
     if (!is_listed(*command)) continue;
-    EXPECT_TRUE(text.find("`" + upper_of(command->name) + "`") != std::string::npos ||
+    EXPECT_TRUE(text.find("`" + upper_case(command->name) + "`") != std::string::npos ||
                 text.find("`" + syntax_of(*command) + "`") != std::string::npos)
         << command->name << " is in no group of the page";
   }

@@ -14,9 +14,14 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::StartsWith;
 
-TEST(Commands, InternalOnesAreUnknown) {
-  FakeNode node;
-  TestClient client(node.hub);
+using Commands = FakeNodeAndClient;
+using HelloTest = FakeNodeAndClient;
+using Reset = FakeNodeAndClient;
+using ClientTest = FakeNodeAndClient;
+using Nested = FakeNodeAndClient;
+using Checks = FakeNodeAndClient;
+
+TEST_F(Commands, InternalOnesAreUnknown) {
   for (const state::CommandDefinition* command : command_table().all()) {
     if (command->kind != state::CommandClass::internal) continue;
     EXPECT_THAT(client.call({std::string(command->name), "a", "b", "c"}),
@@ -24,9 +29,7 @@ TEST(Commands, InternalOnesAreUnknown) {
   }
 }
 
-TEST(Commands, PingAndEcho) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Commands, PingAndEcho) {
   EXPECT_EQ(shown(client, {"PING"}), "PONG");
   EXPECT_EQ(shown(client, {"ping", "hello"}), "\"hello\"");
   EXPECT_EQ(shown(client, {"PING", "a", "b"}),
@@ -34,9 +37,7 @@ TEST(Commands, PingAndEcho) {
   EXPECT_EQ(shown(client, {"ECHO", ""}), "\"\"");
 }
 
-TEST(Commands, SelectChoosesOneOfSixteen) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Commands, SelectChoosesOneOfSixteen) {
   EXPECT_EQ(shown(client, {"SELECT", "15"}), "OK");
   client.ask({"SET", "a", "1"});
   EXPECT_EQ(node.gateway.asked[0].db, 15);
@@ -97,9 +98,7 @@ TEST(Auth, WithoutAPasswordSaysSo) {
   EXPECT_THAT(shown(client, {"AUTH", "nobody", "x"}), StartsWith("(error) WRONGPASS"));
 }
 
-TEST(Hello, ChoosesTheProtocol) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(HelloTest, ChoosesTheProtocol) {
   const resp::Value three = ask(client, {"HELLO", "3"});
   EXPECT_EQ(three.kind, resp::Value::Kind::map);
   EXPECT_EQ(three.find("server")->text, "redis");
@@ -117,9 +116,7 @@ TEST(Hello, ChoosesTheProtocol) {
   EXPECT_EQ(ask(client, {"HELLO"}).kind, resp::Value::Kind::array);
 }
 
-TEST(Hello, LeavesEarlierRepliesInTheirProtocol) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(HelloTest, LeavesEarlierRepliesInTheirProtocol) {
   client.send("GET a\r\nHELLO 3\r\nGET a\r\n");
   node.gateway.answer(0, "_\r\n");
   node.gateway.answer(1, "_\r\n");
@@ -152,9 +149,7 @@ TEST(Hello, Refuses) {
   EXPECT_EQ(client.connection().info().name, "me");
 }
 
-TEST(Reset, MakesTheConnectionNew) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Reset, MakesTheConnectionNew) {
   for (const std::vector<std::string>& words :
        std::vector<std::vector<std::string>>{{"HELLO", "3", "SETNAME", "me"},
                                              {"SELECT", "3"},
@@ -248,9 +243,7 @@ TEST(Client, Kills) {
   EXPECT_TRUE(a.closed());
 }
 
-TEST(Client, MayWantNoReplies) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(ClientTest, MayWantNoReplies) {
   client.send("CLIENT REPLY SKIP\r\nPING\r\nECHO a\r\n");
   EXPECT_EQ(client.take(), "$1\r\na\r\n");
   client.send("CLIENT REPLY OFF\r\nPING\r\nGET a\r\nCLIENT REPLY SKIP\r\nPING\r\nPING\r\n");
@@ -260,9 +253,7 @@ TEST(Client, MayWantNoReplies) {
   EXPECT_EQ(client.take(), "+OK\r\n+PONG\r\n");
 }
 
-TEST(Client, KnowsItsSubcommands) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(ClientTest, KnowsItsSubcommands) {
   EXPECT_EQ(shown(client, {"CLIENT"}),
             "(error) ERR wrong number of arguments for 'client' command");
   EXPECT_EQ(shown(client, {"CLIENT", "what"}),
@@ -276,9 +267,7 @@ TEST(Client, KnowsItsSubcommands) {
 
 // --- ONCE and FENCE
 
-TEST(Nested, IsCheckedBeforeTheLog) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Nested, IsCheckedBeforeTheLog) {
   for (const std::vector<std::string>& words : std::vector<std::vector<std::string>>{
            {"ONCE", "c", "1", "INCR", "n"},
            {"FENCE", "r", "5", "SET", "k", "v"},
@@ -313,9 +302,7 @@ TEST(Nested, IsCheckedBeforeTheLog) {
 
 // --- The checks before all commands
 
-TEST(Checks, UnknownCommandsAsRedis) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Checks, UnknownCommandsAsRedis) {
   EXPECT_EQ(shown(client, {"foo", "a", "b"}),
             "(error) ERR unknown command 'foo', with args beginning with: 'a' 'b' ");
   EXPECT_EQ(shown(client, {"foo\r\nbar"}),
@@ -328,9 +315,7 @@ TEST(Checks, UnknownCommandsAsRedis) {
             "(error) ERR unknown command 'foo', with args beginning with: 'a' ");
 }
 
-TEST(Checks, ArityAsRedis) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Checks, ArityAsRedis) {
   EXPECT_EQ(shown(client, {"GET"}), "(error) ERR wrong number of arguments for 'get' command");
   EXPECT_EQ(shown(client, {"GET", "a", "b"}),
             "(error) ERR wrong number of arguments for 'get' command");

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/connection/testing/test_answers.h"
 #include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {
@@ -13,9 +14,9 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::StartsWith;
 
-TEST(Connection, AnswersInTheOrderOfTheCommands) {
-  FakeNode node;
-  TestClient client(node.hub);
+using ConnectionTest = FakeNodeAndClient;
+
+TEST_F(ConnectionTest, AnswersInTheOrderOfTheCommands) {
   client.send("SET a 1\r\nPING\r\nSET b 2\r\nECHO x\r\n");
   EXPECT_EQ(client.take(), "");
   node.gateway.answer(1, "+second\r\n");
@@ -40,9 +41,8 @@ TEST(Connection, UnderstandsRequestsCutAnywhere) {
   }
 }
 
-TEST(Connection, ClosesAfterAProtocolErrorAndAnswersWhatCameBefore) {
-  FakeNode node;
-  TestClient client(node.hub), other(node.hub);
+TEST_F(ConnectionTest, ClosesAfterAProtocolErrorAndAnswersWhatCameBefore) {
+  TestClient other(node.hub);
   client.send("SET a 1\r\n*1\r\n$-7\r\nPING\r\n");
   EXPECT_FALSE(client.closed());
   node.gateway.answer(0, "+OK\r\n");
@@ -52,9 +52,7 @@ TEST(Connection, ClosesAfterAProtocolErrorAndAnswersWhatCameBefore) {
   EXPECT_EQ(node.hub.counters().protocol_errors, 1u);
 }
 
-TEST(Connection, QuitAnswersAndCloses) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(ConnectionTest, QuitAnswersAndCloses) {
   client.send("SET a 1\r\nQUIT\r\nPING\r\n");
   EXPECT_FALSE(client.closed());
   EXPECT_FALSE(client.connection().wants_input());
@@ -74,9 +72,7 @@ TEST(Connection, HangsUpOnHttp) {
   }
 }
 
-TEST(Connection, AtTheEndOfInputAnswersWhatWasAskedThenCloses) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(ConnectionTest, AtTheEndOfInputAnswersWhatWasAskedThenCloses) {
   client.send("GET a\r\n");
   client.send("SET a 1\r\nGE");
   client.connection().on_end_of_input();
@@ -89,16 +85,12 @@ TEST(Connection, AtTheEndOfInputAnswersWhatWasAskedThenCloses) {
   EXPECT_THAT(node.gateway.lines(), ElementsAre("read: get a", "log: set a 1"));
 }
 
-TEST(Connection, AtTheEndOfInputWithNothingToDoCloses) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(ConnectionTest, AtTheEndOfInputWithNothingToDoCloses) {
   client.connection().on_end_of_input();
   EXPECT_TRUE(client.closed());
 }
 
-TEST(Connection, AtTheEndOfInputWithdrawsWhatWaitsForOthers) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(ConnectionTest, AtTheEndOfInputWithdrawsWhatWaitsForOthers) {
   client.send("SET a 1\r\nBLPOP q 0\r\nSET b 2\r\n");
   client.connection().on_end_of_input();
   EXPECT_FALSE(node.gateway.asked[0].cancelled);
@@ -111,9 +103,7 @@ TEST(Connection, AtTheEndOfInputWithdrawsWhatWaitsForOthers) {
   EXPECT_EQ(client.take(), "");
 }
 
-TEST(Connection, DoesNotBeginToWaitAfterTheEndOfInput) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(ConnectionTest, DoesNotBeginToWaitAfterTheEndOfInput) {
   client.send("GET a\r\n");
   client.send("BLPOP q 0\r\n");  // held back by the read
   client.connection().on_end_of_input();
@@ -148,9 +138,7 @@ TEST(Connection, LeavesWithWorkScheduled) {
   EXPECT_FALSE(node.hub.has_work());
 }
 
-TEST(Connection, SendsLargeRepliesByReference) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(ConnectionTest, SendsLargeRepliesByReference) {
   client.send("GET a\r\nGET b\r\n");
   const Reply large = [] {
     ReplyBuilder out;
@@ -165,9 +153,7 @@ TEST(Connection, SendsLargeRepliesByReference) {
   EXPECT_EQ(pieces[1].view(), "$1\r\ny\r\n");
 }
 
-TEST(Connection, CountsCommandsAndErrors) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(ConnectionTest, CountsCommandsAndErrors) {
   client.send("PING\r\nNOSUCH\r\nGET\r\nSET a 1\r\n");
   node.gateway.answer(0, "-ERR x\r\n");
   EXPECT_EQ(node.hub.counters().commands, 4u);

@@ -21,9 +21,7 @@ class DoublesClient {
   explicit DoublesClient(StateNode& node) : node_(node), client_(node.hub) {}
 
   ReplyValue ask(const std::vector<std::string>& words) {
-    client_.ask(words);
-    node_.gateway.run_until_idle(node_.hub);
-    return ReplyValue::parse(client_.take());
+    return ReplyValue::parse(node_.call(client_, words));
   }
   // As it comes back from the client. It must be what it was.
   static std::string handed_back(const std::string& number) {

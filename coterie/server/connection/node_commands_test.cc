@@ -15,6 +15,11 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
 
+using Info = FakeNodeAndClient;
+using Role = FakeNodeAndClient;
+using Command = FakeNodeAndClient;
+using CoterieCommand = FakeNodeAndClient;
+
 TEST(Config, ShowsWhatTheNodeWasToldAtItsStart) {
   Settings settings;
   settings.config = [] {
@@ -72,10 +77,8 @@ node::NodeStatus some_status() {
   return status;
 }
 
-TEST(Info, HasWhatClientsLookForAndTheTruth) {
-  FakeNode node;
+TEST_F(Info, HasWhatClientsLookForAndTheTruth) {
   node.gateway.current = some_status();
-  TestClient client(node.hub);
   const std::string all = ask(client, {"INFO"}).text;
   for (const std::string line :
        {"redis_version:7.4.0",
@@ -121,55 +124,43 @@ TEST(Info, HasWhatClientsLookForAndTheTruth) {
   EXPECT_THAT(client.call({"INFO"}), StartsWith("="));
 }
 
-TEST(Info, TheDatasetIsWhatIsAllocatedWhateverTheEstimate) {
-  FakeNode node;
+TEST_F(Info, TheDatasetIsWhatIsAllocatedWhateverTheEstimate) {
   node.gateway.current = some_status();
   node.gateway.current.data_bytes = 2'000'000'000;
   node.gateway.current.memory.allocated_bytes = 1'000'000'000;
   node.gateway.current.log_bytes = 250'000'000;
-  TestClient client(node.hub);
   EXPECT_THAT(ask(client, {"INFO", "memory"}).text, HasSubstr("used_memory_dataset_perc:75.00%"));
 }
 
 // As in the simulator: what is not known is left out, and nothing depends on this process.
-TEST(Info, WithoutAProcessOfItsOwnMemoryIsTheEstimate) {
-  FakeNode node;
+TEST_F(Info, WithoutAProcessOfItsOwnMemoryIsTheEstimate) {
   node.gateway.current.data_bytes = 100;
   node.gateway.current.memory = {.allocated_bytes = 100, .allocated_peak_bytes = 100};
-  TestClient client(node.hub);
   const std::string text = ask(client, {"INFO", "memory"}).text;
   EXPECT_THAT(text, StartsWith("# Memory\r\nused_memory:100\r\n"));
   EXPECT_THAT(text, ::testing::Not(::testing::ContainsRegex("rss|allocator|system|fragmentation")));
 }
 
-TEST(Info, SaysLoadingWhileTheNodeHasNoData) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Info, SaysLoadingWhileTheNodeHasNoData) {
   node.gateway.current.role = "starting";
   EXPECT_THAT(ask(client, {"INFO", "persistence"}).text, HasSubstr("\r\nloading:1\r\n"));
   node.gateway.current.role = "follower";
   EXPECT_THAT(ask(client, {"INFO", "persistence"}).text, HasSubstr("\r\nloading:0\r\n"));
 }
 
-TEST(Info, MeasuresTheRate) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Info, MeasuresTheRate) {
   for (int i = 0; i < 50; ++i) client.call({"PING"});
   node.hub.turn({.monotonic = Instant{500'000'000}, .wall = {}});
   node.hub.turn({.monotonic = Instant{2'000'000'000}, .wall = {}});
   EXPECT_THAT(ask(client, {"INFO", "stats"}).text, HasSubstr("instantaneous_ops_per_sec:25\r\n"));
 }
 
-TEST(Role, IsMasterOnEveryNode) {
-  FakeNode node;
+TEST_F(Role, IsMasterOnEveryNode) {
   node.gateway.current = some_status();
-  TestClient client(node.hub);
   EXPECT_EQ(shown(client, {"ROLE"}), "[\"master\", 40, []]");
 }
 
-TEST(Command, DescribesTheTable) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Command, DescribesTheTable) {
   const resp::Value all = ask(client, {"COMMAND"});
   EXPECT_EQ(static_cast<int64_t>(all.elements.size()), ask(client, {"COMMAND", "COUNT"}).integer);
   size_t with_subcommands = 0;
@@ -205,10 +196,8 @@ TEST(Command, DescribesTheTable) {
             "(error) ERR Invalid number of arguments specified for command");
 }
 
-TEST(CoterieCommand, StatusIsJson) {
-  FakeNode node;
+TEST_F(CoterieCommand, StatusIsJson) {
   node.gateway.current = some_status();
-  TestClient client(node.hub);
   const auto status = boost::json::parse(ask(client, {"COTERIE", "STATUS"}).text).as_object();
   EXPECT_EQ(status.at("id").as_int64(), 2);
   EXPECT_EQ(status.at("pid").as_int64(), 123);
@@ -228,10 +217,8 @@ TEST(CoterieCommand, StatusIsJson) {
 }
 
 // All keys may have to be read for it, in the thread that serves everybody.
-TEST(CoterieCommand, TheDigestIsComputedOnlyWhenAskedFor) {
-  FakeNode node;
+TEST_F(CoterieCommand, TheDigestIsComputedOnlyWhenAskedFor) {
   node.gateway.current = some_status();
-  TestClient client(node.hub);
   for (const std::vector<std::string>& cheap : std::vector<std::vector<std::string>>{
            {"COTERIE", "STATUS"}, {"INFO"}, {"INFO", "everything"}, {"ROLE"}}) {
     EXPECT_THAT(client.call(cheap), Not(HasSubstr("digest"))) << cheap[0];
@@ -245,10 +232,8 @@ TEST(CoterieCommand, TheDigestIsComputedOnlyWhenAskedFor) {
   EXPECT_EQ(node.gateway.digests_asked, 1);
 }
 
-TEST(CoterieCommand, TransfersLeadership) {
-  FakeNode node;
+TEST_F(CoterieCommand, TransfersLeadership) {
   node.gateway.current = some_status();
-  TestClient client(node.hub);
   EXPECT_THAT(shown(client, {"COTERIE", "TRANSFER", "3"}),
               StartsWith("(error) ERR this node does not lead"));
   node.gateway.current.leader = NodeId(2);

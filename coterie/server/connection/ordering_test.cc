@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
+#include "coterie/server/connection/testing/flow_control_client.h"
+#include "coterie/server/connection/testing/test_answers.h"
 #include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {
@@ -11,24 +13,20 @@ namespace {
 
 using testing::ElementsAre;
 
-TEST(Ordering, ReadsAloneDoNotGoThroughTheLog) {
-  FakeNode node;
-  TestClient client(node.hub);
+using OrderingTest = FakeNodeAndClient;
+
+TEST_F(OrderingTest, ReadsAloneDoNotGoThroughTheLog) {
   client.send("GET a\r\nMGET b c\r\n");
   EXPECT_THAT(node.gateway.lines(), ElementsAre("read: get a", "read: mget b c"));
 }
 
-TEST(Ordering, ReadsGoThroughTheLogWhenAWriteIsInTheSameTurn) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(OrderingTest, ReadsGoThroughTheLogWhenAWriteIsInTheSameTurn) {
   client.send("GET a\r\nPING\r\nGET b\r\nSET a 1\r\nGET a\r\n");
   EXPECT_THAT(node.gateway.lines(),
               ElementsAre("log: get a", "log: get b", "log: set a 1", "log: get a"));
 }
 
-TEST(Ordering, ReadsGoThroughTheLogWhileAWriteIsUnderWay) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(OrderingTest, ReadsGoThroughTheLogWhileAWriteIsUnderWay) {
   client.send("SET a 1\r\n");
   client.send("GET a\r\n");
   EXPECT_THAT(node.gateway.lines(), ElementsAre("log: set a 1", "log: get a"));
@@ -41,9 +39,7 @@ TEST(Ordering, ReadsGoThroughTheLogWhileAWriteIsUnderWay) {
   EXPECT_EQ(node.gateway.lines().back(), "read: get c");
 }
 
-TEST(Ordering, AWriteWaitsForTheReadsBeforeIt) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(OrderingTest, AWriteWaitsForTheReadsBeforeIt) {
   client.send("GET a\r\nGET b\r\n");
   client.send("GET c\r\nSET a 1\r\nGET a\r\n");
   EXPECT_THAT(node.gateway.lines(), ElementsAre("read: get a", "read: get b", "read: get c"));
@@ -62,18 +58,15 @@ TEST(Ordering, AWriteWaitsForTheReadsBeforeIt) {
   EXPECT_EQ(client.take(), "$1\r\nA\r\n$1\r\nB\r\n$1\r\nC\r\n+OK\r\n$1\r\n1\r\n");
 }
 
-TEST(Ordering, OtherConnectionsDoNotWait) {
-  FakeNode node;
-  TestClient client(node.hub), other(node.hub);
+TEST_F(OrderingTest, OtherConnectionsDoNotWait) {
+  TestClient other(node.hub);
   client.send("GET a\r\n");
   client.send("SET a 1\r\n");
   other.send("SET b 1\r\n");
   EXPECT_THAT(node.gateway.lines(), ElementsAre("read: get a", "log: set b 1"));
 }
 
-TEST(Ordering, NothingOvertakesACommandThatWaits) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(OrderingTest, NothingOvertakesACommandThatWaits) {
   client.send("RPUSH p 1\r\nBLPOP q 0\r\nSET a 1\r\nPING\r\n");
   EXPECT_THAT(node.gateway.lines(), ElementsAre("log: rpush p 1", "log: blpop q 0"));
   node.gateway.answer(0, ":1\r\n");
@@ -87,16 +80,12 @@ TEST(Ordering, NothingOvertakesACommandThatWaits) {
   EXPECT_EQ(client.take(), "*2\r\n$1\r\nq\r\n$1\r\nx\r\n+OK\r\n+PONG\r\n");
 }
 
-TEST(Ordering, StaleReadsAreAskedForOnlyAfterReadonly) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(OrderingTest, StaleReadsAreAskedForOnlyAfterReadonly) {
   client.send("GET a\r\nREADONLY\r\nGET b\r\nREADWRITE\r\nGET c\r\n");
   EXPECT_THAT(node.gateway.lines(), ElementsAre("read: get a", "stale: get b", "read: get c"));
 }
 
-TEST(Ordering, EachReadUsesTheDatabaseOfItsPlace) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(OrderingTest, EachReadUsesTheDatabaseOfItsPlace) {
   client.send("GET a\r\nSELECT 5\r\nGET a\r\nSET a 1\r\nSELECT 0\r\nSET a 1\r\n");
   ASSERT_EQ(node.gateway.asked.size(), 4u);
   EXPECT_EQ(node.gateway.asked[0].db, 0);
@@ -210,19 +199,6 @@ class Program {
   std::vector<std::vector<std::string>> out_;
 };
 
-// What a client gets that waits for each reply before its next command.
-std::string replies_to_the_patient(const std::vector<std::vector<std::string>>& program) {
-  StateNode node;
-  TestClient client(node.hub);
-  std::string out;
-  for (const auto& words : program) {
-    client.ask(words);
-    node.gateway.run_until_idle(node.hub);
-    out += client.take();
-  }
-  return out;
-}
-
 TEST(Ordering, ImpatientClientsGetTheRepliesOfPatientOnes) {
   constexpr uint64_t seeds = 400;
   constexpr size_t clients = 3, commands = 60;
@@ -271,7 +247,7 @@ TEST(Ordering, ImpatientClientsGetTheRepliesOfPatientOnes) {
         received += client.take();
       }
       ASSERT_EQ(sent, bytes.size()) << "seed " << seed;
-      ASSERT_EQ(received, replies_to_the_patient(program)) << "seed " << seed << " client " << c;
+      ASSERT_EQ(received, answers_to(program)) << "seed " << seed << " client " << c;
     }
   }
 }

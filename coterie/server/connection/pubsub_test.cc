@@ -2,12 +2,16 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/connection/testing/test_answers.h"
 #include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {
 namespace {
 
 using testing::StartsWith;
+
+using Unsubscribe = FakeNodeAndClient;
+using Subscriber = FakeNodeAndClient;
 
 void publish(FakeNode& node, std::string_view channel, std::string_view message) {
   node.hub.on_published(Payload::copy_of(channel), Payload::copy_of(message));
@@ -44,9 +48,7 @@ TEST(Subscribe, ToPatterns) {
   EXPECT_EQ(client.take(), "*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\nx\r\n");
 }
 
-TEST(Unsubscribe, OneAllAndNone) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Unsubscribe, OneAllAndNone) {
   client.call({"SUBSCRIBE", "a", "b", "c"});
   EXPECT_EQ(
       client.call({"UNSUBSCRIBE", "b", "x"}),
@@ -61,9 +63,7 @@ TEST(Unsubscribe, OneAllAndNone) {
   EXPECT_EQ(node.gateway.asked.size(), 1u) << "no longer a subscriber";
 }
 
-TEST(Subscriber, OfResp2MayDoLittleElse) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Subscriber, OfResp2MayDoLittleElse) {
   client.call({"SUBSCRIBE", "a"});
   EXPECT_EQ(client.call({"GET", "k"}),
             "-ERR Can't execute 'get': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
@@ -79,9 +79,7 @@ TEST(Subscriber, OfResp2MayDoLittleElse) {
   EXPECT_TRUE(client.closed());
 }
 
-TEST(Subscriber, OfResp3MayDoEverything) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(Subscriber, OfResp3MayDoEverything) {
   client.call({"HELLO", "3"});
   client.call({"SUBSCRIBE", "a"});
   client.ask({"GET", "k"});

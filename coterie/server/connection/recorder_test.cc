@@ -32,11 +32,7 @@ class Recorded : public ::testing::Test {
     with_clock.process = &process;
     return with_clock;
   }
-  resp::Value run(const Command& words) {
-    client.ask(words);
-    node.gateway.run_until_idle(node.hub);
-    return value_of(client.take());
-  }
+  resp::Value run(const Command& words) { return value_of(node.call(client, words)); }
   void run_all(const std::vector<Command>& commands) {
     for (const Command& words : commands) run(words);
   }
@@ -131,8 +127,7 @@ TEST_F(Recorded, AResponseTimeIncludesTheWaitForTheNodeAndForEarlierReplies) {
   client.ask({"GET", "k"});
   client.ask({"PING"});
   process.time = process.time + seconds(2);
-  node.gateway.run_until_idle(node.hub);
-  client.take();
+  node.settled(client);
   run_all({{"MULTI"}, {"INCR", "n"}, {"EXEC"}, {"nosuch"}, {"ECHO", "x"}});
   EXPECT_EQ(whole_seconds({"set", RequestKind::write}), 2);
   EXPECT_EQ(whole_seconds({"get", RequestKind::read}), 2);
@@ -174,8 +169,7 @@ TEST_F(Recorded, WaitingForTheLogIsNotExecution) {
   run({"SET", "k", "v"});
   client.ask({"INCR", "n"});
   process.time = process.time + seconds(5);
-  node.gateway.run_until_idle(node.hub);
-  client.take();
+  node.settled(client);
   EXPECT_THAT(info(), HasSubstr("cmdstat_incr:calls=1,usec=3,"));
 }
 

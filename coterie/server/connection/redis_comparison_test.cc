@@ -1,5 +1,7 @@
 // What is answered without the state, compared byte by byte with a real redis-server where one is
 // installed.
+#include <span>
+
 #include <gtest/gtest.h>
 
 #include "coterie/server/connection/testing/test_client.h"
@@ -191,61 +193,43 @@ std::string readable(const std::vector<std::string>& words) {
   return out;
 }
 
-TEST(ComparedWithRedis, AnswersAreTheSame) {
-  if (!state::RedisServer::installed()) GTEST_SKIP() << "redis-server is not installed";
-  const auto redis = state::RedisServer::start();
+// The scripts run on one node and one server, each over a new connection.
+void expect_same_as(state::Oracle oracle, std::span<const Script> all) {
+  if (!state::RedisServer::installed(oracle))
+    GTEST_SKIP() << state::RedisServer::why_skipped(oracle);
+  const auto redis = state::RedisServer::start(oracle);
   ASSERT_NE(redis, nullptr);
   StateNode node;
-  for (const Script& script : scripts) {
+  for (const Script& script : all) {
     TestClient client(node.hub);
     const auto link = redis->connect();
-    for (const auto& words : script) {
-      const std::string expected = link->ask(words);
-      client.ask(words);
-      node.gateway.run_until_idle(node.hub);
-      EXPECT_EQ(client.take(), expected) << readable(words);
-    }
+    for (const auto& words : script)
+      EXPECT_EQ(node.call(client, words), link->ask(words)) << readable(words);
   }
 }
 
-// What Redis 7.0 does not have.
-void expect_same_as(state::Oracle oracle, const Script& script) {
-  const auto server = state::RedisServer::start(oracle);
-  ASSERT_NE(server, nullptr);
-  const auto link = server->connect();
-  StateNode node;
-  TestClient client(node.hub);
-  for (const auto& words : script) {
-    client.ask(words);
-    node.gateway.run_until_idle(node.hub);
-    EXPECT_EQ(client.take(), link->ask(words)) << readable(words);
-  }
-}
+TEST(ComparedWithRedis, AnswersAreTheSame) { expect_same_as(state::Oracle::debian, scripts); }
 
 TEST(ComparedWithRedis, SoAreThoseOfRedis8ToWhatIsNewer) {
-  if (!state::RedisServer::installed(state::Oracle::redis_8))
-    GTEST_SKIP() << state::RedisServer::why_skipped(state::Oracle::redis_8);
-  expect_same_as(state::Oracle::redis_8,
-                 {{"CLIENT", "KILL", "MAXAGE", "x"},
-                  {"CLIENT", "KILL", "MAXAGE", "0"},
-                  {"CLIENT", "KILL", "MAXAGE", "-1"},
-                  {"CLIENT", "KILL", "MAXAGE", "1000", "SKIPME", "no"},
-                  {"CLIENT", "SETINFO", "lib-name", "a"},
-                  {"CLIENT", "SETINFO", "lib-ver", "a b"},
-                  {"CLIENT", "SETINFO", "what", "a"},
-                  {"CLIENT", "NO-TOUCH", "ON"},
-                  {"CLIENT", "NO-TOUCH", "x"},
-                  {"CONFIG", "GET", "max-new-connections-per-cycle"},
-                  {"HELLO", "4"},
-                  {"EVAL", "return redis.call('publish', 'nobody', 'm')", "0"}});
+  const Script script = {{"CLIENT", "KILL", "MAXAGE", "x"},
+                         {"CLIENT", "KILL", "MAXAGE", "0"},
+                         {"CLIENT", "KILL", "MAXAGE", "-1"},
+                         {"CLIENT", "KILL", "MAXAGE", "1000", "SKIPME", "no"},
+                         {"CLIENT", "SETINFO", "lib-name", "a"},
+                         {"CLIENT", "SETINFO", "lib-ver", "a b"},
+                         {"CLIENT", "SETINFO", "what", "a"},
+                         {"CLIENT", "NO-TOUCH", "ON"},
+                         {"CLIENT", "NO-TOUCH", "x"},
+                         {"CONFIG", "GET", "max-new-connections-per-cycle"},
+                         {"HELLO", "4"},
+                         {"EVAL", "return redis.call('publish', 'nobody', 'm')", "0"}};
+  expect_same_as(state::Oracle::redis_8, {&script, 1});
 }
 
 TEST(ComparedWithRedis, SoAreThoseOfValkeyToClientCapa) {
-  if (!state::RedisServer::installed(state::Oracle::valkey))
-    GTEST_SKIP() << state::RedisServer::why_skipped(state::Oracle::valkey);
-  expect_same_as(
-      state::Oracle::valkey,
-      {{"CLIENT", "CAPA"}, {"CLIENT", "CAPA", "redirect"}, {"CLIENT", "CAPA", "what", "redirect"}});
+  const Script script = {
+      {"CLIENT", "CAPA"}, {"CLIENT", "CAPA", "redirect"}, {"CLIENT", "CAPA", "what", "redirect"}};
+  expect_same_as(state::Oracle::valkey, {&script, 1});
 }
 
 // Commands of which some have no reply, or several: all that comes is compared.
@@ -331,9 +315,9 @@ TEST(ComparedWithRedis, SoIsAllThatComesWithoutRepliesAndWhenTheProtocolChanges)
       client.ask(words);
       node.gateway.run_until_idle(node.hub);
     }
-    for (const Script& end : {Script{{"CLIENT", "REPLY", "ON"}}, Script{{"ECHO", "end"}}}) {
-      link->send(end[0]);
-      client.ask(end[0]);
+    for (const auto& words : Script{{"CLIENT", "REPLY", "ON"}, {"ECHO", "end"}}) {
+      link->send(words);
+      client.ask(words);
     }
     std::string expected;
     while (!expected.ends_with("$3\r\nend\r\n")) {

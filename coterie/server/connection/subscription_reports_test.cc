@@ -17,8 +17,7 @@ class SubscriptionReporting : public testing::Test {
  protected:
   std::string run(TestClient& who, const std::string& lines) {
     who.send(lines + "\r\n");
-    node.gateway.run_until_idle(node.hub);
-    return who.take();
+    return node.settled(who);
   }
   // Lets the report that is under way be applied and answered.
   void count() {
@@ -124,8 +123,7 @@ TEST_F(SubscriptionReporting, AClientThatHasEndedItsInputStillGetsItsConfirmatio
   subscriber.ask({"SUBSCRIBE", "a"});
   subscriber.connection().on_end_of_input();
   EXPECT_FALSE(subscriber.closed());
-  node.gateway.run_until_idle(node.hub);
-  EXPECT_THAT(subscriber.take(), HasSubstr("subscribe"));
+  EXPECT_THAT(node.settled(subscriber), HasSubstr("subscribe"));
   EXPECT_TRUE(subscriber.closed());
 }
 
@@ -158,11 +156,9 @@ TEST(SubscribeLimits, TheNamesOfANodeTakeAtMostItsShareOfTheWorkingMemory) {
   node.gateway.set_ceiling(12u << 20);
   TestClient client(node.hub);
   client.ask({"SUBSCRIBE", std::string((1u << 20) - Subscriptions::bytes_of({}), 'a')});
-  node.gateway.run_until_idle(node.hub);
-  EXPECT_TRUE(client.take().ends_with(":1\r\n"));
-  client.ask({"PSUBSCRIBE", "b"});
-  node.gateway.run_until_idle(node.hub);
-  EXPECT_THAT(client.take(), ContainsRegex("^-ERR too many subscr.*1048576 bytes.*memory ceiling"));
+  EXPECT_TRUE(node.settled(client).ends_with(":1\r\n"));
+  EXPECT_THAT(node.call(client, {"PSUBSCRIBE", "b"}),
+              ContainsRegex("^-ERR too many subscr.*1048576 bytes.*memory ceiling"));
 }
 
 TEST(SubscribeLimits, ANodeOfOneGibibyteHasRoomForManyShortNames) {

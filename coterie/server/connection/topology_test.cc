@@ -12,26 +12,10 @@ namespace {
 using testing::HasSubstr;
 using testing::Not;
 
-// Asks over a connection that has reached the node at `local`.
-class ClientAt final : public StreamHost {
- public:
-  explicit ClientAt(std::string local) : local_(std::move(local)) {}
-  void touch() override {}
-  size_t unsent_bytes() const override { return 0; }
-  SocketFacts socket() const override { return {.descriptor = 3, .local = local_}; }
-
-  std::string call(Hub& hub, const std::vector<std::string>& words) {
-    const auto connection = hub.accept("127.0.0.1:50000", *this);
-    connection->on_bytes(request(words));
-    std::string reply;
-    for (const Payload& piece : connection->all_output()) reply += piece.view();
-    connection->on_disconnect();
-    return reply;
-  }
-
- private:
-  std::string local_;
-};
+// A client that has reached the node at `local`.
+TestClient client_at(FakeNode& node, std::string local) {
+  return TestClient(node.hub, "127.0.0.1:50000", {.descriptor = 3, .local = std::move(local)});
+}
 
 void add_member(FakeNode& node, const std::string& peer, const std::string& resp) {
   node::NodeStatus& status = node.gateway.current;
@@ -49,13 +33,13 @@ TEST(Topology, ASingleNodeOnAllAddressesIsNamedAsTheClientHasReachedIt) {
                                       std::pair{"[::]:7379", "[::ffff:192.0.2.7]:7379"}}) {
     FakeNode node;
     add_member(node, "", listen);
-    ClientAt client(local);
-    EXPECT_EQ(client.call(node.hub, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"}),
+    TestClient client = client_at(node, local);
+    EXPECT_EQ(client.call({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"}),
               "*2\r\n$9\r\n192.0.2.7\r\n$4\r\n7379\r\n");
-    EXPECT_THAT(client.call(node.hub, {"SENTINEL", "MASTERS"}), HasSubstr("\n192.0.2.7\r"));
+    EXPECT_THAT(client.call({"SENTINEL", "MASTERS"}), HasSubstr("\n192.0.2.7\r"));
     // To Cluster clients an empty host says the same, and it also holds behind NAT.
-    EXPECT_THAT(client.call(node.hub, {"CLUSTER", "NODES"}), HasSubstr(" :7379@"));
-    EXPECT_THAT(client.call(node.hub, {"CLUSTER", "SLOTS"}), HasSubstr("$0\r\n\r\n:7379\r\n"));
+    EXPECT_THAT(client.call({"CLUSTER", "NODES"}), HasSubstr(" :7379@"));
+    EXPECT_THAT(client.call({"CLUSTER", "SLOTS"}), HasSubstr("$0\r\n\r\n:7379\r\n"));
   }
 }
 
@@ -63,11 +47,11 @@ TEST(Topology, APeerThatAnnouncesAWildcardIsNamedByItsHostInTheCluster) {
   FakeNode node;
   add_member(node, "192.0.2.1:7579", "192.0.2.1:7379");
   add_member(node, "192.0.2.2:7579", "0.0.0.0:7379");
-  ClientAt client("192.0.2.1:7379");
+  TestClient client = client_at(node, "192.0.2.1:7379");
   for (const std::vector<std::string>& words : {std::vector<std::string>{"SENTINEL", "MASTERS"},
                                                 {"CLUSTER", "NODES"},
                                                 {"CLUSTER", "SLOTS"}}) {
-    EXPECT_THAT(client.call(node.hub, words),
+    EXPECT_THAT(client.call(words),
                 testing::AllOf(HasSubstr("192.0.2.2"), Not(HasSubstr("0.0.0.0"))));
   }
 }
@@ -80,10 +64,10 @@ TEST(Topology, ADivergedNodeIsReportedAndNotOfferedToClients) {
   status.leader = NodeId(1);
   status.members[1].diverged = true;
   status.divergence = "node 2 diverged at index 9";
-  ClientAt client("192.0.2.1:7379");
-  EXPECT_THAT(client.call(node.hub, {"CLUSTER", "SLOTS"}), Not(HasSubstr("192.0.2.2")));
-  EXPECT_THAT(client.call(node.hub, {"INFO", "coterie"}), HasSubstr("divergence:node 2 diverged"));
-  EXPECT_THAT(client.call(node.hub, {"COTERIE", "STATUS"}),
+  TestClient client = client_at(node, "192.0.2.1:7379");
+  EXPECT_THAT(client.call({"CLUSTER", "SLOTS"}), Not(HasSubstr("192.0.2.2")));
+  EXPECT_THAT(client.call({"INFO", "coterie"}), HasSubstr("divergence:node 2 diverged"));
+  EXPECT_THAT(client.call({"COTERIE", "STATUS"}),
               HasSubstr(R"("divergence":"node 2 diverged at index 9")"));
 }
 

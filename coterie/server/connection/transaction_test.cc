@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/connection/testing/test_answers.h"
 #include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/testing/log_driver.h"
@@ -12,6 +13,9 @@ namespace coterie::server {
 namespace {
 
 using testing::ElementsAre;
+
+using TransactionTest = FakeNodeAndClient;
+using WatchTest = FakeNodeAndClient;
 
 constexpr std::string_view queued = "+QUEUED\r\n";
 
@@ -50,9 +54,7 @@ TEST(Transaction, OneThatCouldNotBeRolledBackIsRefused) {
               HasSubstr("cannot be rolled back"));
 }
 
-TEST(Transaction, SentInOnePieceIsAnsweredInOnePiece) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(TransactionTest, SentInOnePieceIsAnsweredInOnePiece) {
   const auto sent = [&] {
     std::string out;
     for (const Payload& piece : std::exchange(client.connection().output(), {}))
@@ -72,9 +74,7 @@ TEST(Transaction, SentInOnePieceIsAnsweredInOnePiece) {
   EXPECT_EQ(sent(), "*1\r\n:2\r\n+OK\r\n+QUEUED\r\n");
 }
 
-TEST(Transaction, GoesToTheLogAsOneCommand) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(TransactionTest, GoesToTheLogAsOneCommand) {
   EXPECT_EQ(client.call({"MULTI"}), "+OK\r\n");
   EXPECT_EQ(client.call({"SET", "k", "v"}), queued);
   EXPECT_EQ(client.call({"BLPOP", "q", "0"}), queued);
@@ -90,9 +90,7 @@ TEST(Transaction, GoesToTheLogAsOneCommand) {
   EXPECT_EQ(client.call({"PING"}), "+PONG\r\n");
 }
 
-TEST(Transaction, WeavesInWhatTheConnectionAnswers) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(TransactionTest, WeavesInWhatTheConnectionAnswers) {
   client.send(
       "MULTI\r\nPING\r\nSET k v\r\nSELECT 7\r\nECHO x\r\nGET k\r\nSELECT 99\r\nCLIENT "
       "GETNAME\r\nEXEC\r\nGET after\r\n");
@@ -121,9 +119,7 @@ TEST(Transaction, WhenItFailsNothingOfItIsDone) {
   }
 }
 
-TEST(Transaction, OfTheConnectionAloneNeedsNoLog) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(TransactionTest, OfTheConnectionAloneNeedsNoLog) {
   client.send("MULTI\r\nPING\r\nECHO a\r\nEXEC\r\nMULTI\r\nEXEC\r\n");
   EXPECT_EQ(client.take(), "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+PONG\r\n$1\r\na\r\n+OK\r\n*0\r\n");
   EXPECT_TRUE(node.gateway.asked.empty());
@@ -147,9 +143,7 @@ TEST(Transaction, AnErrorWhileQueueingSpoilsIt) {
   }
 }
 
-TEST(Transaction, NestedMultiAndWatchAreErrorsThatDoNotSpoilIt) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(TransactionTest, NestedMultiAndWatchAreErrorsThatDoNotSpoilIt) {
   client.call({"MULTI"});
   EXPECT_EQ(client.call({"MULTI"}), "-ERR MULTI calls can not be nested\r\n");
   EXPECT_EQ(client.call({"WATCH", "k"}), "-ERR WATCH inside MULTI is not allowed\r\n");
@@ -159,9 +153,7 @@ TEST(Transaction, NestedMultiAndWatchAreErrorsThatDoNotSpoilIt) {
   EXPECT_EQ(client.take(), "*1\r\n:1\r\n");
 }
 
-TEST(Transaction, DiscardForgetsIt) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(TransactionTest, DiscardForgetsIt) {
   EXPECT_EQ(client.call({"DISCARD"}), "-ERR DISCARD without MULTI\r\n");
   client.call({"MULTI"});
   client.call({"SET", "k", "v"});
@@ -169,9 +161,7 @@ TEST(Transaction, DiscardForgetsIt) {
   EXPECT_EQ(client.call({"EXEC"}), "-ERR EXEC without MULTI\r\n");
 }
 
-TEST(Transaction, WaitsForReadsBeforeIt) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(TransactionTest, WaitsForReadsBeforeIt) {
   client.send("GET a\r\n");
   client.send("MULTI\r\nSET a 1\r\nEXEC\r\n");
   EXPECT_EQ(node.gateway.asked.size(), 1u);
@@ -182,9 +172,7 @@ TEST(Transaction, WaitsForReadsBeforeIt) {
   EXPECT_EQ(client.take(), "$-1\r\n+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
 }
 
-TEST(Watch, SendsTheRevisionsItSaw) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(WatchTest, SendsTheRevisionsItSaw) {
   client.call({"SELECT", "2"});
   client.ask({"WATCH", "a", "b", "a"});
   EXPECT_THAT(node.gateway.lines(), ElementsAre("read: revisions a b"));
@@ -213,9 +201,7 @@ TEST(Watch, SendsTheRevisionsItSaw) {
   EXPECT_TRUE(guards_of(node.gateway.asked[2]).empty());
 }
 
-TEST(Watch, GuardsATransactionWithoutCommandsOfTheState) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(WatchTest, GuardsATransactionWithoutCommandsOfTheState) {
   client.ask({"WATCH", "a"});
   node.gateway.answer(0, "*1\r\n:1\r\n");
   client.take();
@@ -238,9 +224,7 @@ TEST(Watch, EndsWithUnwatchDiscardAndReset) {
   }
 }
 
-TEST(Watch, ThatCouldNotBeAnsweredLetsNoExecThrough) {
-  FakeNode node;
-  TestClient client(node.hub);
+TEST_F(WatchTest, ThatCouldNotBeAnsweredLetsNoExecThrough) {
   client.ask({"WATCH", "a"});
   node.gateway.answer(0, "-CLUSTERDOWN not executed: no majority\r\n");
   EXPECT_EQ(client.take(), "-CLUSTERDOWN not executed: no majority\r\n");

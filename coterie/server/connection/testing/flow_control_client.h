@@ -143,11 +143,7 @@ inline std::string answers_to(const Commands& commands) {
   StateNode node;
   TestClient client(node.hub);
   std::string answers;
-  for (const auto& words : commands) {
-    client.ask(words);
-    node.gateway.run_until_idle(node.hub);
-    answers += client.take();
-  }
+  for (const auto& words : commands) answers += node.call(client, words);
   return answers;
 }
 

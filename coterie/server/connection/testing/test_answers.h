@@ -1,4 +1,4 @@
-// Replies to a test client, as values or as text.
+// A fixture with one test client, and its replies as values or as text.
 #pragma once
 
 #include <string>
@@ -9,6 +9,11 @@
 #include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {
+
+struct FakeNodeAndClient : testing::Test {
+  FakeNode node;
+  TestClient client{node.hub};
+};
 
 inline resp::Value value_of(const std::string& bytes) {
   resp::ReplyParser parser;

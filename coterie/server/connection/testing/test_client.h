@@ -29,14 +29,16 @@ inline std::string request(const std::vector<std::string>& words) {
 // A connection and what it has put out.
 class TestClient final : public StreamHost {
  public:
-  explicit TestClient(Hub& hub, std::string remote = "127.0.0.1:50000")
-      : connection_(hub.accept(std::move(remote), *this)) {}
+  explicit TestClient(Hub& hub, std::string remote = "127.0.0.1:50000",
+                      SocketFacts socket_facts = {})
+      : socket_(std::move(socket_facts)), connection_(hub.accept(std::move(remote), *this)) {}
   ~TestClient() { leave(); }
   TestClient(const TestClient&) = delete;
   TestClient& operator=(const TestClient&) = delete;
 
   void touch() override { ++touches; }
   size_t unsent_bytes() const override { return unsent; }
+  SocketFacts socket() const override { return socket_; }
 
   void send(std::string_view bytes) {
     const std::string lent(bytes);  // gone after the call, so that a view kept too long is noticed
@@ -67,6 +69,7 @@ class TestClient final : public StreamHost {
   size_t unsent = 0;
 
  private:
+  SocketFacts socket_;
   std::unique_ptr<Connection> connection_;
 };
 
@@ -338,6 +341,15 @@ struct TestNode {
     hub.turn({});
   }
   void turn() { hub.turn({}); }
+  // Only with a StateGateway: what the client has received when nothing is left to do.
+  std::string settled(TestClient& client) {
+    gateway.run_until_idle(hub);
+    return client.take();
+  }
+  std::string call(TestClient& client, const std::vector<std::string>& words) {
+    client.ask(words);
+    return settled(client);
+  }
 
   SomeGateway gateway;
   Hub hub;
