@@ -120,7 +120,7 @@ const Subcommand* find_subcommand(std::string_view name) {
 std::string subcommand_hint(const std::string& given) {
   const std::string word = in_lower_case(given);
   const auto is = [&](std::initializer_list<std::string_view> guesses) {
-    return std::ranges::find(guesses, word) != guesses.end();
+    return std::ranges::contains(guesses, word);
   };
   if (is({"version", "-v", "-version"})) return "; use coterie --version";
   if (is({"start", "run", "init"}))

@@ -82,8 +82,7 @@ TEST(Serve, FlagsReachTheServer) {
 }
 
 TEST(Serve, FlagsOverrideTheFile) {
-  const std::string path =
-      (std::filesystem::path(testing::TempDir()) / "dispatch_test.toml").string();
+  const std::string path = testing::TempDir() + "dispatch_test.toml";
   std::ofstream(path) << "listen = '127.0.0.1:1'\nfsync = 'never'\n";
   EXPECT_EQ(type({"serve", "--config", path, "--fsync", "always"}).code, 0);
   const auto served = take_served();
@@ -106,7 +105,7 @@ TEST(Serve, FlagsOverrideTheFile) {
 
 // What is left of a file that could not be saved would turn a member into a node of its own.
 TEST(Serve, AnEmptyFileIsTold) {
-  const std::string path = (std::filesystem::path(testing::TempDir()) / "empty.toml").string();
+  const std::string path = testing::TempDir() + "empty.toml";
   std::ofstream{path};
   const Typed typed = type({"serve", "--config", path, "--check-config"});
   EXPECT_EQ(typed.code, exit_config);
@@ -142,8 +141,7 @@ TEST(Up, RefusesNumbersThatCannotBe) {
 }
 
 TEST(Others, SayWhenThereIsNoCluster) {
-  const std::string nowhere =
-      (std::filesystem::path(testing::TempDir()) / "no_cluster_here").string();
+  const std::string nowhere = testing::TempDir() + "no_cluster_here";
   for (const std::vector<std::string>& words :
        std::vector<std::vector<std::string>>{{"down", "--data", nowhere},
                                              {"logs", "--data", nowhere},

@@ -60,18 +60,14 @@ client::RedisUrl ClusterAccess::tls_settings() const {
   return url;
 }
 
-ClusterFolder::~ClusterFolder() {
-  if (lock_ >= 0) ::close(lock_);
-}
-
 Result<void> ClusterFolder::open() {
   std::error_code error;
   fs::create_directories(root_ / "logs", error);
   if (error) return fail(Fault::io, fmt::format("cannot make {}: {}", root(), error.message()));
-  lock_ = ::open((root_ / "up.lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0640);
-  if (lock_ < 0)
+  lock_ = os::Descriptor(::open((root_ / "up.lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0640));
+  if (!lock_.is_open())
     return fail(Fault::io, fmt::format("cannot write in {}: {}", root(), std::strerror(errno)));
-  if (flock(lock_, LOCK_EX | LOCK_NB) != 0) {
+  if (flock(lock_.fd(), LOCK_EX | LOCK_NB) != 0) {
     return fail(Fault::refused, fmt::format("a cluster is running already in {}: stop it with "
                                             "`coterie down`, or name another folder with --data",
                                             root()));

@@ -19,6 +19,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/client/redis_url.h"
+#include "coterie/os/descriptor.h"
 #include "coterie/os/process.h"
 
 namespace coterie::cli {
@@ -55,9 +56,6 @@ class ClusterFolder {
  public:
   explicit ClusterFolder(const std::string& path)
       : root_(std::filesystem::absolute(path).lexically_normal()) {}
-  ~ClusterFolder();
-  ClusterFolder(const ClusterFolder&) = delete;
-  ClusterFolder& operator=(const ClusterFolder&) = delete;
 
   std::string root() const { return root_.string(); }
   std::string data_of(uint64_t node) const { return (root_ / std::to_string(node)).string(); }
@@ -91,7 +89,7 @@ class ClusterFolder {
 
  private:
   std::filesystem::path root_;
-  int lock_ = -1;
+  os::Descriptor lock_;
 };
 
 // The last line of a file that is not empty, without what is before its last `bytes`.

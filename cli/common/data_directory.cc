@@ -16,6 +16,7 @@
 
 #include "cli/common/redis_files.h"
 #include "coterie/base/text/date_time.h"
+#include "coterie/os/descriptor.h"
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/node/group/history_format.h"
@@ -60,11 +61,8 @@ bool is_data_directory(const std::filesystem::path& folder) {
 }
 
 bool is_in_use(const std::filesystem::path& folder) {
-  const int lock = ::open((folder / directory_lock_file).c_str(), O_RDONLY | O_CLOEXEC);
-  if (lock < 0) return false;
-  const bool held = ::flock(lock, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-  ::close(lock);
-  return held;
+  const os::Descriptor lock(::open((folder / directory_lock_file).c_str(), O_RDONLY | O_CLOEXEC));
+  return lock.is_open() && ::flock(lock.fd(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }
 
 Result<void> check_node_replaces_nothing(const std::filesystem::path& folder) {

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
+#include "cli/common/in_context.h"
 #include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/os/files.h"
@@ -44,9 +45,7 @@ namespace {
 
 Result<std::string> read_decoded(const std::string& path, size_t bytes_max, TextOptions options) {
   COTERIE_TRY(bytes, read_bytes(path, bytes_max));
-  auto text = decode_text(bytes, std::move(options));
-  if (!text) return fail(Fault::invalid, fmt::format("{}: {}", path, text.error().message));
-  return text;
+  return in_context(path, decode_text(bytes, std::move(options)));
 }
 
 }  // namespace
@@ -112,9 +111,8 @@ Result<Password> password_in(std::string_view bytes) {
 
 Result<Password> read_password_file(const std::string& path) {
   COTERIE_TRY(bytes, read_bytes(path, password_file_bytes_max));
-  auto password = password_in(bytes);
-  if (!password) return refuse_file(fmt::format("{}: {}", path, password.error().message));
-  if (!password->remark.empty()) password->remark = fmt::format("{}: {}", path, password->remark);
+  COTERIE_TRY(password, in_context(path, password_in(bytes)));
+  if (!password.remark.empty()) password.remark = fmt::format("{}: {}", path, password.remark);
   return password;
 }
 

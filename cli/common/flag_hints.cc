@@ -53,8 +53,7 @@ constexpr Counterpart counterparts[] = {
 std::string_view counterpart_of(std::string_view name, std::span<const std::string> known) {
   const std::string word = fmt::format(" {} ", name);
   for (const Counterpart& row : counterparts) {
-    if (fmt::format(" {} ", row.names).find(word) != std::string::npos &&
-        std::find(known.begin(), known.end(), row.needs) != known.end())
+    if (fmt::format(" {} ", row.names).contains(word) && std::ranges::contains(known, row.needs))
       return row.advice;
   }
   return {};

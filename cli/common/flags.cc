@@ -135,11 +135,8 @@ void Flags::epilogue(std::string text) { impl_->app.footer(std::move(text)); }
 // What may have been meant by a word that was not expected. Empty: nothing is likely.
 std::string Flags::Impl::hint_for(const std::string& word) const {
   std::vector<std::string> names;
-  for (const CLI::Option* option : app.get_options())
-    names.insert(names.end(), option->get_lnames().begin(), option->get_lnames().end());
-  const auto has = [&](std::string_view flag) {
-    return std::find(names.begin(), names.end(), flag) != names.end();
-  };
+  for (const CLI::Option* option : app.get_options()) names.append_range(option->get_lnames());
+  const auto has = [&](std::string_view flag) { return std::ranges::contains(names, flag); };
   // Dashes would count as letters, and make --port look like --cert.
   const std::string name = word.substr(std::min(word.find_first_not_of('-'), word.size()));
   if (!has(name)) {

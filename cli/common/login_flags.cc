@@ -179,11 +179,9 @@ std::vector<client::RedisUrl> running_local_nodes(const GivenLogin& given) {
 }
 
 std::string login_advice(const Error& error) {
-  const auto says = [&](std::string_view text) {
-    return error.message.find(text) != std::string::npos;
-  };
-  if (says("NOAUTH")) return " (give the password with --password-file, and a user with --user)";
-  if (says("is not trusted")) return " (--cacert names the authority)";
+  if (error.message.contains("NOAUTH"))
+    return " (give the password with --password-file, and a user with --user)";
+  if (error.message.contains("is not trusted")) return " (--cacert names the authority)";
   return "";
 }
 

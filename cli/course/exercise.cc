@@ -9,6 +9,7 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/common/files.h"
+#include "cli/common/in_context.h"
 #include "cli/subcommands.h"
 #include "coterie/base/text/closest_name.h"
 #include "coterie/base/text/readable.h"
@@ -59,13 +60,12 @@ class JudgingFlags {
     return protocol_ == "maelstrom" ? exercise::Protocol::maelstrom : exercise::Protocol::coterie;
   }
   Result<exercise::Limits> limits() const {
-    const auto processor = read_duration(processor_), asleep = read_duration(asleep_);
-    if (!processor) return fail(Fault::invalid, "--max-cpu: " + processor.error().message);
-    if (!asleep) return fail(Fault::invalid, "--max-sleep: " + asleep.error().message);
+    COTERIE_TRY(processor, in_context("--max-cpu", read_duration(processor_)));
+    COTERIE_TRY(asleep, in_context("--max-sleep", read_duration(asleep_)));
     if (memory_mib_ < 1 || memory_mib_ > (1 << 20))
       return fail(Fault::invalid, "--max-memory takes 1 to 1048576 MiB");
     return exercise::Limits{
-        .processor = *processor, .asleep = *asleep, .memory_bytes = memory_mib_ << 20};
+        .processor = processor, .asleep = asleep, .memory_bytes = memory_mib_ << 20};
   }
 
  private:

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/course/lab_pages.h"
 #include "cli/course/lab_predict.h"
@@ -33,8 +34,7 @@ constexpr const char* usage =
     "coterie lab run NAME --help lists the flags.\n";
 
 int refuse(const std::string& why, int code = exit_usage) {
-  fmt::print(stderr, "coterie lab: {}\n", why);
-  return code;
+  return complain("coterie lab", why, code);
 }
 
 // "Day-One" and "day_one" are meant as well.
@@ -194,12 +194,9 @@ int lab(Arguments arguments) {
     std::fputs(description_text(*one).c_str(), stdout);
     return exit_done;
   }
-  if (verb == "--help" || verb == "-h") {
-    std::fputs(usage, stdout);
-    return exit_done;
-  }
-  std::fputs(usage, stderr);
-  return exit_usage;
+  const bool asked = verb == "--help" || verb == "-h";
+  std::fputs(usage, asked ? stdout : stderr);
+  return asked ? exit_done : exit_usage;
 }
 
 }  // namespace coterie::cli

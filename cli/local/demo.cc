@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/terminal.h"
 #include "cli/local/demo_steps.h"
@@ -28,10 +29,7 @@ int demo(Arguments arguments) {
   const Style style(is_terminal(stdout));
   const Instant begun = os::monotonic_now();
   Result<std::unique_ptr<DemoCluster>> started = DemoCluster::start();
-  if (!started) {
-    fmt::print(stderr, "coterie demo: {}\n", started.error().message);
-    return exit_unavailable;
-  }
+  if (!started) return complain("coterie demo", started.error().message, exit_unavailable);
   DemoCluster& cluster = **started;
   say(fmt::format(
       "Three nodes on 127.0.0.1:{}-{}, every write synced on a majority; ready after {:.1f} s\n\n",

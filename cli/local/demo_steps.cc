@@ -112,12 +112,9 @@ Seen replication(const DemoCluster& cluster, DemoMemory&) {
 class Incrementer {
  public:
   explicit Incrementer(client::RedisLink link)
-      : link_(std::move(link)), thread_([this] { run(); }) {}
-  ~Incrementer() {
-    if (thread_.joinable()) stop();
-  }
+      : link_(std::move(link)), thread_([this](const std::stop_token& end) { run(end); }) {}
   void stop() {
-    stopping_ = true;
+    thread_.request_stop();
     thread_.join();
   }
 
@@ -127,8 +124,8 @@ class Incrementer {
   std::string complaint;
 
  private:
-  void run() {
-    while (!stopping_ && complaint.empty()) {
+  void run(const std::stop_token& end) {
+    while (!end.stop_requested() && complaint.empty()) {
       const Instant asked = os::monotonic_now();
       const Result<resp::Value> reply = link_.command({"INCR", "visits"});
       longest_wait = std::max(longest_wait, os::monotonic_now() - asked);
@@ -143,8 +140,7 @@ class Incrementer {
   }
 
   client::RedisLink link_;
-  std::atomic<bool> stopping_{false};
-  std::thread thread_;
+  std::jthread thread_;
 };
 
 Seen failure(const DemoCluster& cluster, DemoMemory& memory) {

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "cli/common/cluster_folder.h"
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/subcommands.h"
 
@@ -34,10 +35,7 @@ int down(Arguments arguments) {
   if (const auto code = flags.parse(arguments)) return *code;
   const ClusterFolder folder(data);
   const Result<ClusterRecord> record = folder.read();
-  if (!record) {
-    fmt::print(stderr, "coterie down: {}\n", record.error().message);
-    return exit_no_input;
-  }
+  if (!record) return complain("coterie down", record.error().message, exit_no_input);
   bool found = os::send_signal(record->supervisor, SIGTERM);
   if (found && !os::wait_for_end(record->supervisor, patience_with_supervisor)) {
     fmt::print(stderr, "coterie down: the supervisor (pid {}) does not stop: killing it\n",

@@ -1,10 +1,12 @@
 // coterie kill: sends a signal to a node, to see what happens.
 #include <csignal>
 #include <cstdio>
+#include <string_view>
 
 #include <fmt/format.h>
 
 #include "cli/common/cluster_folder.h"
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/login_flags.h"
 #include "cli/local/local_leader.h"
@@ -14,10 +16,7 @@ namespace coterie::cli {
 
 namespace {
 
-int refuse_to_kill(const std::string& why, int code) {
-  fmt::print(stderr, "coterie kill: {}\n", why);
-  return code;
-}
+int refuse_to_kill(std::string_view why, int code) { return complain("coterie kill", why, code); }
 
 }  // namespace
 

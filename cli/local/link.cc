@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/local/link_journal.h"
 #include "cli/local/local_leader.h"
@@ -15,10 +16,7 @@ namespace {
 
 constexpr Duration relay_patience = seconds(30);
 
-int refuse_link(const std::string& why, int code) {
-  fmt::print(stderr, "coterie link: {}\n", why);
-  return code;
-}
+int refuse_link(std::string_view why, int code) { return complain("coterie link", why, code); }
 
 Result<void> replace_leader(std::string& line, const ClusterRecord& record,
                             const LoginFlags& login) {

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/common/cluster_folder.h"
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/subcommands.h"
 
@@ -65,10 +66,7 @@ int logs(Arguments arguments) {
   if (const auto code = flags.parse(arguments)) return *code;
   const ClusterFolder folder(data);
   const Result<ClusterRecord> record = folder.read();
-  if (!record) {
-    fmt::print(stderr, "coterie logs: {}\n", record.error().message);
-    return exit_no_input;
-  }
+  if (!record) return complain("coterie logs", record.error().message, exit_no_input);
   std::vector<LogReader> readers;
   for (const NodeRecord& one : record->nodes) {
     if (node.empty()) readers.emplace_back(folder.log_of(one.id), fmt::format("{} | ", one.id));

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/login_flags.h"
 #include "cli/common/secret_arguments.h"
@@ -20,6 +21,7 @@
 #include "cli/local/up_security.h"
 #include "cli/version.h"
 #include "coterie/operate/certs/layout.h"
+#include "coterie/os/descriptor.h"
 #include "coterie/os/loopback.h"
 #include "coterie/server/serve/serve.h"
 
@@ -249,8 +251,7 @@ void Supervisor::look_for_readiness(const std::function<void()>& on_ready) {
 std::string Supervisor::shards_missing() {
   const auto failed = [&](const Error& error) {
     if (error.fault != Fault::invalid && error.fault != Fault::refused) return error.message;
-    fmt::print(stderr, "coterie up: --shards: {}\n", error.message);
-    failure_code_ = exit_no;
+    failure_code_ = complain("coterie up: --shards", error.message, exit_no);
     return error.message;
   };
   if (!shard_link_) {
@@ -338,7 +339,7 @@ int Supervisor::stop_all(int signal_socket) {
 }
 
 int Supervisor::run(const std::function<void()>& on_ready) {
-  const int signal_socket = open_signals();
+  const os::Descriptor signals(open_signals());
   begun_ = os::monotonic_now();
   complain_at_ = begun_ + complaint_interval;
   if (options_.tls) renew_at_ = begun_ + renewal_interval;
@@ -347,22 +348,18 @@ int Supervisor::run(const std::function<void()>& on_ready) {
   bool stop = false;
   while (!stop && failure_code_ == 0) {
     look_for_readiness(on_ready);
-    wait_readable(signal_socket, wait_milliseconds());
-    stop = take_signals(signal_socket);
+    wait_readable(signals.fd(), wait_milliseconds());
+    stop = take_signals(signals.fd());
     reap();
     if (stop || failure_code_ != 0) break;
     start_what_is_due();
     renew_when_due();
     apply_new_link_rules();
     const bool all_removed = std::ranges::all_of(children_, &Child::removed);
-    if ((!options_.restart || all_removed) && !any_running()) {
-      fmt::print(stderr, "coterie up: all nodes have died\n");
-      failure_code_ = exit_no;
-    }
+    if ((!options_.restart || all_removed) && !any_running())
+      failure_code_ = complain("coterie up", "all nodes have died", exit_no);
   }
-  const int code = stop_all(signal_socket);
-  ::close(signal_socket);
-  return code;
+  return stop_all(signals.fd());
 }
 
 void Supervisor::print_table() const {

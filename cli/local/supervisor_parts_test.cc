@@ -39,8 +39,7 @@ class Folder : public testing::Test {
   void SetUp() override { ASSERT_NE(mkdtemp(path_.data()), nullptr); }
   void TearDown() override { std::filesystem::remove_all(path_); }
 
-  std::string path_ =
-      (std::filesystem::path(testing::TempDir()) / "cluster_folder_XXXXXX").string();
+  std::string path_ = std::filesystem::path(testing::TempDir()) / "cluster_folder_XXXXXX";
 };
 
 TEST_F(Folder, KeepsTheRecord) {

@@ -1,6 +1,7 @@
 // coterie up: a cluster of real processes on this machine.
 #include <algorithm>
 #include <cstdio>
+#include <string_view>
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -8,11 +9,13 @@
 #include <unistd.h>
 
 #include "cli/common/cluster_folder.h"
+#include "cli/common/complain.h"
 #include "cli/common/data_directory.h"
 #include "cli/common/exit_codes.h"
 #include "cli/local/kept_flags.h"
 #include "cli/local/supervisor.h"
 #include "cli/local/up_security.h"
+#include "cli/recipes/child_flags.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
 #include "coterie/base/text/written_number.h"
@@ -33,10 +36,7 @@ struct UpOptions : NodeFlags {
   KeptFlags earlier;  // of the last start
 };
 
-int refuse(const std::string& why, int code) {
-  fmt::print(stderr, "coterie up: {}\n", why);
-  return code;
-}
+int refuse(std::string_view why, int code) { return complain("coterie up", why, code); }
 
 int refuse_folder(const Error& error) {
   return refuse(error.message,
@@ -223,9 +223,7 @@ void declare_up_flags(Flags& flags, UpOptions& options) {
 
 int up(Arguments arguments) {
   UpOptions options;
-  const auto separator = std::find(arguments.begin(), arguments.end(), "--");
-  if (separator != arguments.end()) options.serve_arguments.assign(separator + 1, arguments.end());
-  arguments = arguments.first(static_cast<size_t>(separator - arguments.begin()));
+  options.serve_arguments = take_child_command(arguments);
 
   Flags flags("coterie up",
               "Starts a cluster of real processes on this machine. Ctrl-C stops it, and its data "

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/login_flags.h"
 #include "cli/operate/bench_report.h"
@@ -165,21 +166,18 @@ std::string advice(const Error& error) {
 int bench(Arguments arguments) {
   Options options;
   load::Plan plan;
-  Flags flags("coterie bench",
+  constexpr const char* who = "coterie bench";
+  Flags flags(who,
               "Measures throughput and latency of Coterie, Redis or etcd. Exit code 1: not every "
               "request succeeded.");
   declare_bench_flags(flags, options, plan);
   LoginFlags login(flags);
   if (const auto code = flags.parse(arguments)) return *code;
   warn_of_inherited_url(flags);
-  if (const Result<void> completed = complete(plan, options, flags); !completed) {
-    fmt::print(stderr, "coterie bench: {}\n", completed.error().message);
-    return exit_usage;
-  }
-  if (const Result<void> added = add_login(plan.target, login, flags.given("--url")); !added) {
-    fmt::print(stderr, "coterie bench: {}\n", added.error().message);
-    return exit_code_for_login(added.error());
-  }
+  if (const Result<void> completed = complete(plan, options, flags); !completed)
+    return complain(who, completed.error().message, exit_usage);
+  if (const Result<void> added = add_login(plan.target, login, flags.given("--url")); !added)
+    return complain(who, added.error().message, exit_code_for_login(added.error()));
   const uint64_t descriptors = plan.clients + 2 * plan.threads + 3;  // pollers, standard streams
   if (descriptors > world::raise_descriptor_limit()) {
     fmt::print(stderr, "coterie bench: --clients {} needs {} open files: raise ulimit -n\n",

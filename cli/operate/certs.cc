@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/verbs.h"
 #include "cli/operate/certs_report.h"
@@ -27,15 +28,15 @@ constexpr const char* certs_usage =
     "       coterie certs rotate STEP [FLAGS]   replace the authorities and all keys, in steps\n\n"
     "coterie certs create --help lists the flags, and so does --help after the other verbs.\n";
 
-int refuse_certs(const Error& error, int code) {
-  fmt::print(stderr, "coterie certs: {}\n", error.message);
-  return code;
-}
+constexpr const char* certs_name = "coterie certs";
+
+int refuse_certs_flags(std::string_view why) { return complain(certs_name, why, exit_usage); }
 
 int refuse_certs(const Error& error) {
-  return refuse_certs(error, error.fault == Fault::not_found ? exit_no_input
-                             : error.fault == Fault::io      ? exit_cannot_create
-                                                             : exit_data);
+  return complain(certs_name, error.message,
+                  error.fault == Fault::not_found ? exit_no_input
+                  : error.fault == Fault::io      ? exit_cannot_create
+                                                  : exit_data);
 }
 
 // The flags that all verbs have, and the work in the folder.
@@ -51,11 +52,9 @@ class CertsVerb {
 
   template <class Work>
   int change(certs::Folder::IfMissing if_missing, std::string_view next_step, Work work) const {
-    if (days_ < 1 || days_ > certs::lifetime_days_max) {
-      return refuse_certs({Fault::invalid, fmt::format("--days: {} is not from 1 to {}", days_,
-                                                       certs::lifetime_days_max)},
-                          exit_usage);
-    }
+    if (days_ < 1 || days_ > certs::lifetime_days_max)
+      return refuse_certs_flags(
+          fmt::format("--days: {} is not from 1 to {}", days_, certs::lifetime_days_max));
     const auto opened = certs::Folder::open(folder, if_missing, tls::wall_clock(),
                                             certs::days(static_cast<int64_t>(days_)));
     if (!opened) return refuse_certs(opened.error());
@@ -124,7 +123,7 @@ int create_certificates(Arguments arguments) {
   verb.declare_days();
   if (const auto code = verb.flags.parse(arguments)) return *code;
   const auto nodes = nodes_to_certify(cluster, hosts);
-  if (!nodes) return refuse_certs(nodes.error(), exit_usage);
+  if (!nodes) return refuse_certs_flags(nodes.error().message);
   return verb.change(certs::Folder::IfMissing::create,
                      "Give each node its folder (coterie serve --tls-dir FOLDER), and clients the "
                      "file ca.crt.\nKeep ca.key and peer-ca.key away from the nodes.",
@@ -138,7 +137,7 @@ int certify_client(Arguments arguments) {
   verb.declare_days();
   if (const auto code = verb.flags.parse(arguments)) return *code;
   if (const Result<void> valid = certs::check_user_name(user); !valid)
-    return refuse_certs(valid.error(), exit_usage);
+    return refuse_certs_flags(valid.error().message);
   return verb.change(certs::Folder::IfMissing::fail,
                      "It logs in its user on nodes that have --tls-auth-clients-user CN.",
                      [&](certs::Folder& folder) { return folder.add_client(user); });
@@ -189,11 +188,9 @@ int rotate_authorities(Arguments arguments) {
   verb.flags.choice("--authority", {"both", "clients", "peers"}, which, "which one to replace");
   verb.declare_days();
   if (const auto code = verb.flags.parse(arguments)) return *code;
-  if (name != "add" && name != "reissue" && name != "retire") {
-    return refuse_certs({Fault::invalid, fmt::format("the step '{}' is not add, reissue or retire",
-                                                     readable(name))},
-                        exit_usage);
-  }
+  if (name != "add" && name != "reissue" && name != "retire")
+    return refuse_certs_flags(
+        fmt::format("the step '{}' is not add, reissue or retire", readable(name)));
   const certs::RotationStep step = name == "add" ? add : name == "reissue" ? reissue : retire;
   std::string next = "Copy these files to their nodes and clients.";
   if (step != retire) {
@@ -221,8 +218,7 @@ int manage_certificates(Arguments arguments) {
                                            {"rotate", rotate_authorities}},
                                           certs_usage);
   if (code) return *code;
-  return refuse_certs({Fault::invalid, code.error().message + " (see coterie certs --help)"},
-                      exit_usage);
+  return refuse_certs_flags(code.error().message + " (see coterie certs --help)");
 }
 
 }  // namespace coterie::cli

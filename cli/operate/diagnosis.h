@@ -114,10 +114,8 @@ bool is_settling(const ClusterFacts& cluster);
 // Each check gives at least one finding, unless it does not apply.
 std::vector<Finding> judge_machine(const MachineFacts& machine);
 std::vector<Finding> judge_cluster(const ClusterFacts& cluster);
-std::vector<Finding> judge_shards(const ClusterFacts& cluster);   // a part of judge_cluster()
-std::vector<Finding> judge_indexes(const ClusterFacts& cluster);  // likewise
-std::vector<Finding> judge_work(const ClusterFacts& cluster);     // likewise
-std::vector<Finding> judge_imports(const NodeReport& node);  // likewise, by its leader or any node
+std::vector<Finding> judge_shards(const ClusterFacts& cluster);  // a part of judge_cluster()
+std::vector<Finding> judge_work(const ClusterFacts& cluster);    // likewise
 
 // For the texts of findings: "1.5 GiB", "12 ms", "3 days".
 std::string size_in_words(uint64_t bytes);

@@ -10,7 +10,9 @@
 
 #include "cli/operate/copy_facts.h"
 #include "cli/operate/diagnosis.h"
+#include "cli/operate/judge.h"
 #include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/state/data/import_record.h"
 
 namespace coterie::cli {
 
@@ -18,8 +20,7 @@ namespace {
 
 constexpr const char* free_space_advice = "Free some space. The node resumes by itself";
 
-// Runs the checks one after the other, and collects their findings.
-class ClusterJudge {
+class ClusterJudge : public Judge {
  public:
   explicit ClusterJudge(const ClusterFacts& cluster) : cluster_(cluster) {
     for (const NodeReport& node : cluster.nodes) {
@@ -31,47 +32,40 @@ class ClusterJudge {
   }
 
   std::vector<Finding> judge() && {
-    run("nodes", &ClusterJudge::nodes);
-    run("majority", &ClusterJudge::majority);
-    run("zones", &ClusterJudge::zones);
+    conclude("nodes", nodes());
+    conclude("majority", majority());
+    conclude("zones", zones());
     if (answered_.empty()) return std::move(findings_);
-    run("protection", &ClusterJudge::protection);
-    run("lag", &ClusterJudge::lag);
-    run("latency", &ClusterJudge::latency);
-    run("digests", &ClusterJudge::digests);
-    run("sync", &ClusterJudge::disks);
-    run("clock", &ClusterJudge::clocks);
-    run("descriptors", &ClusterJudge::descriptors);
-    run("memory", &ClusterJudge::memory);
-    run("versions", &ClusterJudge::versions);
-    run("certificates", &ClusterJudge::certificates);
-    run("backup", &ClusterJudge::backup);
-    run("erasure", &ClusterJudge::erasure);
-    for (Finding& finding : judge_indexes(cluster_)) findings_.push_back(std::move(finding));
-    run("eventual", &ClusterJudge::backlogs);
-    const NodeReport& best = leader_ != nullptr ? *leader_ : *answered_.front();
-    findings_.append_range(judge_imports(best));
-    findings_.append_range(judge_copies(best.copies, cluster_.now));
-    for (Finding& finding : judge_shards(cluster_)) findings_.push_back(std::move(finding));
-    for (Finding& finding : judge_work(cluster_)) findings_.push_back(std::move(finding));
+    conclude("protection", protection());
+    conclude("lag", lag());
+    conclude("latency", latency());
+    conclude("digests", digests());
+    conclude("sync", disks());
+    conclude("clock", clocks());
+    conclude("descriptors", descriptors());
+    conclude("memory", memory());
+    conclude("versions", versions());
+    conclude("certificates", certificates());
+    conclude("backup", backup());
+    conclude("erasure", erasure());
+    conclude("indexes", indexes());
+    conclude("eventual", backlogs());
+    conclude("import", imports());
+    findings_.append_range(judge_copies(best_informed().copies, cluster_.now));
+    findings_.append_range(judge_shards(cluster_));
+    findings_.append_range(judge_work(cluster_));
     return std::move(findings_);
   }
 
  private:
-  // A check reports what is wrong, and returns what to say otherwise; empty: it does not apply.
-  void run(const char* name, std::string (ClusterJudge::*check)()) {
-    check_ = name;
-    const size_t before = findings_.size();
-    std::string all_well = (this->*check)();
-    if (findings_.size() == before && !all_well.empty())
-      findings_.push_back({Severity::ok, name, std::move(all_well)});
-  }
   void warn(uint64_t node, std::string text, std::string advice) {
-    findings_.push_back({Severity::warning, check_, std::move(text), std::move(advice), node});
+    report(false, std::move(text), std::move(advice), node);
   }
   void alarm(uint64_t node, std::string text, std::string advice) {
-    findings_.push_back({Severity::problem, check_, std::move(text), std::move(advice), node});
+    report(true, std::move(text), std::move(advice), node);
   }
+
+  const NodeReport& best_informed() const { return leader_ ? *leader_ : *answered_.front(); }
 
   // A node that only this program cannot ask counts if any node that is ready hears it.
   bool serves(const NodeReport& node) const {
@@ -248,11 +242,8 @@ class ClusterJudge {
       if (!node.protection.empty()) all[NodeId(node.id)] = node.protection;
     }
     for (const auto& [node, lacking] : server::protection_gaps(all)) {
-      if (std::ranges::count(lacking, server::Safeguard::login) > 0) {
-        alarm(node.value, server::gap_text(lacking), server::gap_advice(lacking));
-      } else {
-        warn(node.value, server::gap_text(lacking), server::gap_advice(lacking));
-      }
+      report(std::ranges::contains(lacking, server::Safeguard::login), server::gap_text(lacking),
+             server::gap_advice(lacking), node.value);
     }
     return all.size() < 2 ? "" : "no node is less protected than another";
   }
@@ -415,17 +406,14 @@ class ClusterJudge {
       least_room = std::min(least_room, room);
       const std::string text =
           fmt::format("has {} clients of at most {}", node->clients, node->clients_max);
-      if (room == 0) {
-        alarm(node->id, text, advice);
-      } else if (room < node->clients_max / 5 || node->clients_max < 1'000) {
-        warn(node->id, text, advice);
-      }
+      if (room < node->clients_max / 5 || node->clients_max < 1'000)
+        report(room == 0, text, advice, node->id);
     }
     return fmt::format("each node has room for {} more clients", least_room);
   }
 
   std::string memory() {
-    const NodeReport& any = leader_ != nullptr ? *leader_ : *answered_.front();
+    const NodeReport& any = best_informed();
     for (const NodeReport* node : answered_) {
       if (node->allocator_failed_calls.empty()) continue;
       warn(node->id, "has a jemalloc that does not support " + node->allocator_failed_calls,
@@ -497,10 +485,9 @@ class ClusterJudge {
         const std::string has = "has " + certificate.what;
         if (left.ns <= 0) {
           alarm(node->id, has + " that has expired", advice);
-        } else if (left < seconds(7 * 86'400)) {
-          alarm(node->id, has + " that expires in " + time_in_words(left), advice);
         } else if (left < seconds(30 * 86'400)) {
-          warn(node->id, has + " that expires in " + time_in_words(left), advice);
+          report(left < seconds(7 * 86'400), has + " that expires in " + time_in_words(left),
+                 advice, node->id);
         }
       }
     }
@@ -537,6 +524,30 @@ class ClusterJudge {
     return "";
   }
 
+  std::string indexes() {
+    for (const std::string& name : cluster_.failed_indexes) {
+      alarm(0, "the index '" + name + "' did not fit into memory, and refuses all queries",
+            "Make room, and then use FT.DROPINDEX and FT.CREATE");
+    }
+    return "";
+  }
+
+  std::string imports() {
+    const std::optional<Duration> silence = best_informed().import_silence;
+    if (!silence) return "";
+    if (*silence <= milliseconds(node::import_silence_ms_tolerated))
+      return "an import is under way";
+    const char* effect =
+        *silence >= milliseconds(state::ImportRecord::silence_ms_max)
+            ? "the data may be incomplete, and it cannot be resumed unless clients get LOADING"
+            : "expired keys are not removed or announced, and clients may be refused";
+    warn(0,
+         fmt::format("an unfinished import has been silent for {}, so {}", time_in_words(*silence),
+                     effect),
+         "Run `coterie import` again, or give it up with COTERIE IMPORT END");
+    return "";
+  }
+
   std::string backlogs() {
     for (const NodeReport* node : answered_) {
       if (!node->eventual_oldest || since(*node->eventual_oldest) <= seconds(60)) continue;
@@ -551,8 +562,6 @@ class ClusterJudge {
   const ClusterFacts& cluster_;
   std::vector<const NodeReport*> voters_, answered_;
   const NodeReport* leader_ = nullptr;
-  const char* check_ = "";
-  std::vector<Finding> findings_;
 };
 
 }  // namespace

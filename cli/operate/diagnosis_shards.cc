@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/operate/diagnosis.h"
+#include "cli/operate/judge.h"
 
 namespace coterie::cli {
 
@@ -15,7 +16,7 @@ namespace {
 
 constexpr Duration old_lock_age = seconds(30), stuck_move_time = seconds(300);
 
-class ShardJudge {
+class ShardJudge : public Judge {
  public:
   ShardJudge(const ClusterFacts& cluster, const ShardFacts& shards)
       : cluster_(cluster), shards_(shards) {
@@ -25,30 +26,17 @@ class ShardJudge {
   }
 
   std::vector<Finding> judge() && {
-    run("groups", &ShardJudge::groups);
-    run("placement", &ShardJudge::placement);
-    run("balance", &ShardJudge::balance);
-    run("group-memory", &ShardJudge::memory);
-    run("transactions", &ShardJudge::transactions);
-    run("moves", &ShardJudge::moves);
-    run("prefixes", &ShardJudge::prefixes);
+    conclude("groups", groups());
+    conclude("placement", placement());
+    conclude("balance", balance());
+    conclude("group-memory", memory());
+    conclude("transactions", transactions());
+    conclude("moves", moves());
+    conclude("prefixes", prefixes());
     return std::move(findings_);
   }
 
  private:
-  // A check reports what is wrong, and returns what to say otherwise; empty: it does not apply.
-  void run(const char* name, std::string (ShardJudge::*check)()) {
-    check_ = name;
-    const size_t before = findings_.size();
-    std::string all_well = (this->*check)();
-    if (findings_.size() == before && !all_well.empty())
-      findings_.push_back({Severity::ok, name, std::move(all_well)});
-  }
-  void report(bool is_problem, std::string text, std::string advice) {
-    findings_.push_back({is_problem ? Severity::problem : Severity::warning, check_,
-                         std::move(text), std::move(advice)});
-  }
-
   std::string groups() {
     for (const GroupReport* group : data_) {
       if (group->leader == 0) {
@@ -191,8 +179,6 @@ class ShardJudge {
   const ClusterFacts& cluster_;
   const ShardFacts& shards_;
   std::vector<const GroupReport*> data_;  // the data groups that have been founded
-  const char* check_ = "";
-  std::vector<Finding> findings_;
 };
 
 }  // namespace

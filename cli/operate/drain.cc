@@ -9,7 +9,9 @@
 #include <fmt/format.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/in_context.h"
 #include "cli/operate/cluster_flags.h"
+#include "cli/operate/json_fields.h"
 #include "cli/operate/progress.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
@@ -44,9 +46,6 @@ struct DrainReport {
 };
 
 Result<DrainReport> parse_drain_report(const std::string& text) {
-  const auto number = [](const boost::json::value& value) {
-    return value.is_null() ? 0 : value.to_number<uint64_t>();
-  };
   try {
     DrainReport report;
     const boost::json::object& json = report.json = boost::json::parse(text).as_object();
@@ -54,15 +53,15 @@ Result<DrainReport> parse_drain_report(const std::string& text) {
       report.drained.emplace_back(target.as_string());
     for (const auto& one : json.at("nodes").as_array()) {
       DrainReport::Node& node = report.nodes.emplace_back();
-      node.id = number(one.at("id"));
+      node.id = json_count(one.at("id"));
       node.zone = one.at("zone").as_string();
       node.reachable = one.at("reachable").as_bool();
-      if (!one.at("old_clients").is_null()) node.old_clients = number(one.at("old_clients"));
-      node.new_clients = number(one.at("new_clients"));
+      if (!one.at("old_clients").is_null()) node.old_clients = json_count(one.at("old_clients"));
+      node.new_clients = json_count(one.at("new_clients"));
     }
-    report.leader = number(json.at("leader"));
-    report.voters = number(json.at("voters"));
-    report.voters_left = number(json.at("voters_left"));
+    report.leader = json_count(json.at("leader"));
+    report.voters = json_count(json.at("voters"));
+    report.voters_left = json_count(json.at("voters_left"));
     report.majority_left = json.at("majority_left").as_bool();
     if (!json.contains("groups_led")) return report;
     using Ids = std::vector<uint64_t>;
@@ -200,16 +199,14 @@ Result<DrainRequest> check_drain_request(DrainRequest request, const std::string
       !valid && !request.target.empty())
     return fail(Fault::invalid,
                 fmt::format("'{}': {}", readable(request.target), valid.error().message));
-  const Result<Duration> grace = read_duration(grace_text);
-  if (!grace) return fail(Fault::invalid, "--grace: " + grace.error().message);
-  if (grace->ns < 0 || *grace > seconds(state::drain_grace_seconds_max))
+  COTERIE_TRY(grace, in_context("--grace", read_duration(grace_text)));
+  if (grace.ns < 0 || grace > seconds(state::drain_grace_seconds_max))
     return fail(Fault::invalid, "--grace: give at most an hour");
-  request.grace_seconds = (grace->ms() + 999) / 1'000;
-  request.timeout = *grace + seconds(30);
+  request.grace_seconds = (grace.ms() + 999) / 1'000;
+  request.timeout = grace + seconds(30);
   if (timeout_text.empty()) return request;
-  const Result<Duration> timeout = parse_duration(timeout_text);
-  if (!timeout) return fail(Fault::invalid, "--timeout: " + timeout.error().message);
-  request.timeout = *timeout;
+  COTERIE_TRY(timeout, in_context("--timeout", parse_duration(timeout_text)));
+  request.timeout = timeout;
   return request;
 }
 

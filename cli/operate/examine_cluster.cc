@@ -13,6 +13,7 @@
 #include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
 #include "coterie/client/node_view.h"
+#include "coterie/server/tls/certificate.h"
 
 namespace coterie::cli {
 
@@ -89,10 +90,6 @@ std::vector<ReportedFields> reported_list(const boost::json::object& status, con
   return list;
 }
 
-WallTime our_wall_clock() {
-  return {std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1)};
-}
-
 Result<client::Client> examining_client(const std::vector<client::RedisUrl>& urls,
                                         const ClusterExamination& how) {
   return client::Client::create(
@@ -127,9 +124,9 @@ Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
   answer.group_digests = reported_list(status.get_object(), "group_digests");
   if (const auto* shards = status.get_object().if_contains("shards"))
     answer.shards = read_shard_facts(boost::json::serialize(*shards));
-  answer.asked_at = our_wall_clock();
+  answer.asked_at = tls::wall_clock();
   COTERIE_TRY(info, ask({"INFO"}));
-  answer.answered_at = our_wall_clock();
+  answer.answered_at = tls::wall_clock();
   answer.fields.add_info(info);
   return answer;
 }
@@ -155,10 +152,6 @@ std::vector<std::string> failed_indexes_of(const client::Client& nodes, Duration
       failed.push_back(readable(name.text));
   }
   return failed;
-}
-
-bool mentions(const Error& error, std::string_view text) {
-  return error.message.find(text) != std::string::npos;
 }
 
 void read_certificates(const ReportedFields& fields, NodeReport& node) {
@@ -254,7 +247,7 @@ Result<NodeAnswer> question_member(const client::RedisUrl& login, const Reported
 void read_failure(const Error& error, const std::vector<ReportedFields>& seen, NodeReport& node) {
   node.failure = error.message;
   for (const char* code : {"NOAUTH", "WRONGPASS", "NOPERM", "DENIED", "LOADING", "DISKFULL"})
-    node.runs = node.runs || mentions(error, code);
+    node.runs = node.runs || error.message.contains(code);
   for (const ReportedFields& member : seen) {
     if (member.number("id") != node.id) continue;
     node.runs = node.runs || member.flag("connected");
@@ -319,7 +312,7 @@ Result<ClusterFacts> examine_once(const std::vector<client::RedisUrl>& urls,
   }
   for (const auto& [place, error] : failures) read_failure(error, seen, cluster.nodes[place]);
   std::ranges::sort(cluster.nodes, {}, &NodeReport::id);
-  cluster.now = our_wall_clock();
+  cluster.now = tls::wall_clock();
   return cluster;
 }
 

@@ -15,6 +15,7 @@
 #include "cli/operate/examine.h"
 #include "cli/serve/serve_options.h"
 #include "coterie/base/text/readable.h"
+#include "coterie/os/descriptor.h"
 #include "coterie/server/net/files/file_system.h"
 #include "coterie/server/net/sockets/descriptors.h"
 #include "coterie/server/node/replica/memory_ceiling.h"
@@ -57,9 +58,8 @@ int time_syncs(int file, std::vector<Duration>& times) {
 
 void measure_syncs(const std::string& folder, MachineFacts& machine) {
   std::vector<Duration> times;
-  const int file = open_nameless_file(folder);
-  const int error = file < 0 ? errno : time_syncs(file, times);
-  if (file >= 0) ::close(file);
+  const os::Descriptor file(open_nameless_file(folder));
+  const int error = file.is_open() ? time_syncs(file.fd(), times) : errno;
   if (error != 0) {
     machine.write_failure = std::strerror(error);
     return;

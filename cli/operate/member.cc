@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/in_context.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/member_link.h"
 #include "cli/operate/progress.h"
@@ -168,6 +169,7 @@ class MemberRun {
   }
 
   bool changed() const { return changed_; }
+  void clear_progress() { progress_.clear(); }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -416,13 +418,9 @@ int carry_out_member_order(const MemberOrder& order, const std::vector<client::R
   if (const Result<void> one = check_one_cluster(urls); !one)
     return report_failure(member_command, one.error(), json);
   link.add_neighbours(*before);
-  bool changed = false;
-  const Result<void> done = [&] {
-    MemberRun run(link, order, json);
-    Result<void> outcome = run.run(*before);
-    changed = run.changed();
-    return outcome;
-  }();
+  MemberRun run(link, order, json);
+  const Result<void> done = run.run(*before);
+  run.clear_progress();
   if (!done) {
     const bool refused =
         done.error().fault == Fault::invalid || done.error().fault == Fault::refused;
@@ -432,7 +430,7 @@ int carry_out_member_order(const MemberOrder& order, const std::vector<client::R
   const boost::json::object report{
       {"action", order.action},
       {"node", order.nodes.empty() ? boost::json::value() : boost::json::value(order.nodes.back())},
-      {"changed", changed},
+      {"changed", run.changed()},
       {"dry_run", order.dry_run}};
   fmt::print("{}\n", boost::json::serialize(report));
   return exit_done;
@@ -462,12 +460,9 @@ int manage_members(Arguments arguments) {
              "how long to wait for a node to start and catch up, or to hand over its replicas");
   flags.epilogue(member_actions);
   if (const auto code = flags.parse(arguments)) return *code;
-  const Result<Duration> patience = read_duration(timeout);
-  if (!patience) {
-    return report_failure(member_command,
-                          {Fault::invalid, "--timeout: " + patience.error().message},
-                          cluster.json(), exit_usage);
-  }
+  const Result<Duration> patience = in_context("--timeout", read_duration(timeout));
+  if (!patience)
+    return report_failure(member_command, patience.error(), cluster.json(), exit_usage);
   order.timeout = *patience;
   if (const Result<void> valid = parse_member_operands(operands, order); !valid)
     return report_failure(member_command, valid.error(), cluster.json(), exit_usage);

@@ -2,12 +2,14 @@
 #include <cstdio>
 #include <filesystem>
 #include <functional>
+#include <ranges>
 #include <set>
 #include <string>
 
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/data_directory.h"
 #include "cli/common/exit_codes.h"
 #include "cli/serve/encryption_options.h"
@@ -101,11 +103,8 @@ int force(world::NetWorld& world, node::ForceNewCluster& survivor) {
   });
   if (!failure.empty()) return refuse_to_recover({Fault::invalid, failure});
   const world::End end = world.run(survivor);
-  if (end.exit_code != exit_done) {
-    fmt::print(stderr, "coterie recover: {}\n", failure.empty() ? end.reason : failure);
-    return exit_software;
-  }
-  return exit_done;
+  if (end.exit_code == exit_done) return exit_done;
+  return complain("coterie recover", failure.empty() ? end.reason : failure, exit_software);
 }
 
 // What is to be done with one replica of a data directory.
@@ -221,14 +220,12 @@ Result<std::set<GroupId>> groups_to_recover(std::string_view list, const std::se
   if (list.empty() && (order.accept || order.give_up || !order.skip.empty()))
     return wrong("a sharded cluster is recovered group by group: name the groups with --group");
   std::set<GroupId> chosen;
-  for (size_t at = 0; !list.empty() && list != "all" && at <= list.size();) {
-    const std::string_view word = list.substr(at, list.find(',', at) - at);
-    const Result<uint64_t> number = read_whole_number(word);
+  for (const auto word : std::views::split(list == "all" ? "" : list, ',')) {
+    const Result<uint64_t> number = read_whole_number(std::string_view(word));
     if (!number) return wrong("--group: " + number.error().message);
     if (!held.contains(GroupId(*number)))
       return wrong(fmt::format("group {} is not here", *number));
     chosen.emplace(*number);
-    at += word.size() + 1;
   }
   if (!order.skip.empty() && chosen.size() != 1)
     return wrong("each group has its own log, so --skip-entry needs exactly one");

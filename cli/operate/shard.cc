@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/in_context.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/diagnosis.h"
 #include "cli/operate/progress.h"
@@ -91,16 +92,14 @@ Result<void> take_shard_options(ShardOrder& order) {
     if (order.action != "set" || sets_group)
       return wrong(
           "--replace-after holds for all groups: write coterie shard set --replace-after TIME");
-    const Result<Duration> time =
-        read_duration(order.replace_after == "0" ? "0s" : order.replace_after);
-    if (!time) return wrong("--replace-after: " + time.error().message);
-    add("REPLACEAFTER", std::to_string((time->ms() + 999) / 1'000));
+    const std::string text = order.replace_after == "0" ? "0s" : order.replace_after;
+    COTERIE_TRY(time, in_context("--replace-after", read_duration(text)));
+    add("REPLACEAFTER", std::to_string((time.ms() + 999) / 1'000));
   }
   if (order.dry_run) order.options.emplace_back("DRYRUN");
   if (order.timeout.empty()) return {};
-  const Result<Duration> patience = read_duration(order.timeout);
-  if (!patience) return wrong("--timeout: " + patience.error().message);
-  order.patience = *patience;
+  COTERIE_TRY(patience, in_context("--timeout", read_duration(order.timeout)));
+  order.patience = patience;
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
+#include "cli/operate/json_fields.h"
 #include "coterie/base/text/readable.h"
 
 namespace coterie::cli {
@@ -13,49 +14,36 @@ namespace coterie::cli {
 namespace {
 
 // These throw for a reply of another form.
-uint64_t reported_count(const boost::json::value& value) {
-  return value.is_null() ? 0 : value.to_number<uint64_t>();
-}
-
 Duration reported_time(const boost::json::value& ms) {
   constexpr uint64_t century_ms = uint64_t{36'500} * 86'400'000;
-  return milliseconds(static_cast<int64_t>(std::min(reported_count(ms), century_ms)));
+  return milliseconds(static_cast<int64_t>(std::min(json_count(ms), century_ms)));
 }
 
 std::string reported_text(const boost::json::value& value) {
   return readable(std::string_view(value.as_string()), 1'000);
 }
 
-template <class Read>
-auto list_of_shard_report(const boost::json::value& array, Read read) {
-  std::vector<decltype(read(array))> items;
-  items.reserve(array.as_array().size());
-  for (const boost::json::value& item : array.as_array()) items.push_back(read(item));
-  return items;
-}
-
 GroupReport reported_group(const boost::json::value& json) {
-  return {.id = reported_count(json.at("id")),
-          .leader = reported_count(json.at("leader")),
-          .slots = reported_count(json.at("slots")),
-          .copies = reported_count(json.at("copies")),
-          .copies_up = reported_count(json.at("copies_up")),
-          .members = list_of_shard_report(json.at("members"), reported_count),
-          .zones = list_of_shard_report(json.at("zones"), reported_text),
+  return {.id = json_count(json.at("id")),
+          .leader = json_count(json.at("leader")),
+          .slots = json_count(json.at("slots")),
+          .copies = json_count(json.at("copies")),
+          .copies_up = json_count(json.at("copies_up")),
+          .members = json_list(json.at("members"), json_count),
+          .zones = json_list(json.at("zones"), reported_text),
           .pinned_only = json.at("pinned_only").as_bool(),
           .leaving = json.at("leaving").as_bool(),
           .disks_full = json.at("disks_full").as_bool(),
-          .bytes = reported_count(json.at("bytes")),
-          .limit_bytes = reported_count(json.at("limit_bytes")),
+          .bytes = json_count(json.at("bytes")),
+          .limit_bytes = json_count(json.at("limit_bytes")),
           .memory_level = reported_text(json.at("memory_level")),
           .oldest_lock = reported_time(json.at("oldest_lock_ms")),
-          .mismatches = reported_count(json.at("mismatches"))};
+          .mismatches = json_count(json.at("mismatches"))};
 }
 
 MoveInReport reported_move(const boost::json::value& json) {
-  return {reported_count(json.at("from")), reported_count(json.at("to")),
-          reported_count(json.at("slots")), reported_time(json.at("stalled_ms")),
-          reported_text(json.at("error"))};
+  return {json_count(json.at("from")), json_count(json.at("to")), json_count(json.at("slots")),
+          reported_time(json.at("stalled_ms")), reported_text(json.at("error"))};
 }
 
 }  // namespace
@@ -79,10 +67,10 @@ std::vector<std::string> ShardFacts::troubles() const {
 std::optional<ShardFacts> read_shard_facts(std::string_view json) {
   try {
     const boost::json::value shards = boost::json::parse(json);
-    return ShardFacts{list_of_shard_report(shards.at("groups"), reported_group),
-                      list_of_shard_report(shards.at("moves"), reported_move),
-                      list_of_shard_report(shards.at("pending"), reported_text),
-                      list_of_shard_report(shards.at("problems"), reported_text),
+    return ShardFacts{json_list(shards.at("groups"), reported_group),
+                      json_list(shards.at("moves"), reported_move),
+                      json_list(shards.at("pending"), reported_text),
+                      json_list(shards.at("problems"), reported_text),
                       boost::json::serialize(shards)};
   } catch (const std::exception&) {
     return std::nullopt;

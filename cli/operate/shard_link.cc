@@ -9,6 +9,7 @@
 
 #include "cli/common/login_flags.h"
 #include "cli/operate/diagnosis.h"
+#include "cli/operate/json_fields.h"
 #include "coterie/base/text/readable.h"
 
 namespace coterie::cli {
@@ -18,52 +19,40 @@ namespace {
 constexpr Duration shard_retry_patience = seconds(3);  // an election is over by then
 
 // These throw for a reply of another form.
-uint64_t shard_count(const boost::json::value& value) {
-  return value.is_null() ? 0 : value.to_number<uint64_t>();
-}
-
 std::string shard_text(const boost::json::value& value) { return std::string(value.as_string()); }
-
-template <class Read>
-auto shard_array(const boost::json::value& array, Read read) {
-  std::vector<decltype(read(array))> items;
-  items.reserve(array.as_array().size());
-  for (const boost::json::value& item : array.as_array()) items.push_back(read(item));
-  return items;
-}
 
 auto shard_counts(const char* first, const char* second) {
   return [=](const boost::json::value& json) {
-    return std::pair(shard_count(json.at(first)), shard_count(json.at(second)));
+    return std::pair(json_count(json.at(first)), json_count(json.at(second)));
   };
 }
 
 ListedPrefix listed_prefix(const boost::json::value& json) {
-  return {shard_text(json.at("prefix")), shard_text(json.at("state")), shard_count(json.at("slot")),
-          shard_count(json.at("group"))};
+  return {shard_text(json.at("prefix")), shard_text(json.at("state")), json_count(json.at("slot")),
+          json_count(json.at("group"))};
 }
 
 ListedGroup listed_group(const boost::json::value& json) {
-  return {shard_count(json.at("id")),
-          shard_count(json.at("leader")),
-          shard_count(json.at("copies")),
-          shard_count(json.at("slot_count")),
-          shard_count(json.at("keys")),
-          shard_count(json.at("bytes")),
+  return {json_count(json.at("id")),
+          json_count(json.at("leader")),
+          json_count(json.at("copies")),
+          json_count(json.at("slot_count")),
+          json_count(json.at("keys")),
+          json_count(json.at("bytes")),
           shard_text(json.at("slots")),
-          shard_array(json.at("members"), shard_count),
-          shard_array(json.at("zones"), shard_text),
+          json_list(json.at("members"), json_count),
+          json_list(json.at("zones"), shard_text),
           json.at("pinned_only").as_bool(),
           json.at("leaving").as_bool(),
-          shard_count(json.at("load")),
-          shard_array(json.at("busy_slots"), shard_counts("slot", "load")),
-          json.as_object().contains("witness") ? shard_count(json.at("witness")) : 0};
+          json_count(json.at("load")),
+          json_list(json.at("busy_slots"), shard_counts("slot", "load")),
+          json.as_object().contains("witness") ? json_count(json.at("witness")) : 0};
 }
 
 std::string planned_group_step(const boost::json::value& json) {
-  const uint64_t id = shard_count(json.at("id"));
-  const std::vector<uint64_t> nodes = shard_array(json.at("nodes"), shard_count);
-  const std::vector<uint64_t> before = shard_array(json.at("nodes_before"), shard_count);
+  const uint64_t id = json_count(json.at("id"));
+  const std::vector<uint64_t> nodes = json_list(json.at("nodes"), json_count);
+  const std::vector<uint64_t> before = json_list(json.at("nodes_before"), json_count);
   if (json.at("added").as_bool())
     return fmt::format("add group {} on the nodes {}", id, fmt::join(nodes, ", "));
   if (nodes == before) return fmt::format("remove group {}", id);
@@ -74,10 +63,10 @@ std::string planned_group_step(const boost::json::value& json) {
 }
 
 std::string planned_move_step(const boost::json::value& json) {
-  const uint64_t slots = shard_count(json.at("slot_count"));
+  const uint64_t slots = json_count(json.at("slot_count"));
   return fmt::format("move {} slot{} (about {}) from group {} to group {}", slots,
-                     slots == 1 ? "" : "s", size_in_words(shard_count(json.at("bytes"))),
-                     shard_count(json.at("from")), shard_count(json.at("to")));
+                     slots == 1 ? "" : "s", size_in_words(json_count(json.at("bytes"))),
+                     json_count(json.at("from")), json_count(json.at("to")));
 }
 
 std::unexpected<Error> malformed_shard_reply() {
@@ -88,21 +77,20 @@ Result<ShardList> parse_shard_list(const std::string& text) {
   try {
     const boost::json::value json = boost::json::parse(text);
     const auto pin = [](const boost::json::value& one) {
-      return std::pair(shard_text(one.at("tag")), shard_count(one.at("group")));
+      return std::pair(shard_text(one.at("tag")), json_count(one.at("group")));
     };
     return ShardList{text,
                      json.at("sharded").as_bool(),
                      json.at("settled").as_bool(),
-                     shard_count(json.at("version")),
-                     shard_count(json.at("rate")),
-                     shard_count(json.at("control").at("slot_count")),
-                     shard_count(json.at("slots_planned")),
-                     shard_array(json.at("groups"), listed_group),
-                     shard_array(json.at("pins"), pin),
+                     json_count(json.at("version")),
+                     json_count(json.at("rate")),
+                     json_count(json.at("slots_planned")),
+                     json_list(json.at("groups"), listed_group),
+                     json_list(json.at("pins"), pin),
                      shard_text(json.at("cause")),
-                     shard_array(json.at("pending"), shard_text),
-                     shard_array(json.at("problems"), shard_text),
-                     shard_array(json.at("prefixes"), listed_prefix)};
+                     json_list(json.at("pending"), shard_text),
+                     json_list(json.at("problems"), shard_text),
+                     json_list(json.at("prefixes"), listed_prefix)};
   } catch (const std::exception&) {
     return malformed_shard_reply();
   }
@@ -173,12 +161,11 @@ Result<ShardPlan> ShardLink::change(const std::vector<std::string>& words) const
     const boost::json::value json = boost::json::parse(text);
     ShardPlan plan{text,
                    json.at("changed").as_bool(),
-                   shard_count(json.at("version")),
-                   shard_array(json.at("groups"), planned_group_step),
-                   shard_array(json.at("reasons"), shard_text),
-                   shard_array(json.at("planned"), shard_counts("id", "slot_count"))};
-    const std::vector<std::string> moves = shard_array(json.at("moves"), planned_move_step);
-    plan.steps.insert(plan.steps.end(), moves.begin(), moves.end());
+                   json_count(json.at("version")),
+                   json_list(json.at("groups"), planned_group_step),
+                   json_list(json.at("reasons"), shard_text),
+                   json_list(json.at("planned"), shard_counts("id", "slot_count"))};
+    plan.steps.append_range(json_list(json.at("moves"), planned_move_step));
     return plan;
   } catch (const std::exception&) {
     return malformed_shard_reply();

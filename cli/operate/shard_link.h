@@ -34,7 +34,7 @@ struct ListedPrefix {
 struct ShardList {
   std::string json;  // the whole reply
   bool sharded = false, settled = false;
-  uint64_t version = 0, rate = 0, control_slots = 0, slots_planned = 0;
+  uint64_t version = 0, rate = 0, slots_planned = 0;
   std::vector<ListedGroup> groups;
   std::vector<std::pair<std::string, uint64_t>> pins;  // tag and group
   std::string cause;

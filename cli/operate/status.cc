@@ -1,12 +1,12 @@
 // coterie status: every node's own view of the cluster.
 #include <algorithm>
-#include <chrono>
 #include <cstdio>
 #include <string>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/leader.h"
 #include "cli/common/login_flags.h"
@@ -17,11 +17,13 @@
 #include "cli/subcommands.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/client/warning.h"
+#include "coterie/server/tls/certificate.h"
 
 namespace coterie::cli {
 
 namespace {
 
+constexpr const char* status_name = "coterie status";
 constexpr Duration status_patience = milliseconds(1'000);
 
 // `url` and the other nodes that `coterie up` has started in the usual folder, when it is one of
@@ -74,9 +76,8 @@ std::string copies_in(const client::ClusterView& view) {
 }
 
 std::string copy_lines(const std::string& copies, const Style& style) {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
   std::string text;
-  for (const Finding& finding : judge_copies(copies, {now / std::chrono::milliseconds(1)}))
+  for (const Finding& finding : judge_copies(copies, tls::wall_clock()))
     text += finding.severity == Severity::ok ? finding.text + "\n" : style.red(finding.text + "\n");
   return text;
 }
@@ -101,8 +102,7 @@ int print_leader_url(const std::vector<client::RedisUrl>& entries) {
     return exit_done;
   }
   if (leader.error().fault != Fault::not_found) return report_no_answer(leader.error());
-  fmt::print(stderr, "coterie status: {}\n", leader.error().message);
-  return exit_no;
+  return complain(status_name, leader.error().message, exit_no);
 }
 
 }  // namespace
@@ -111,7 +111,7 @@ int status(Arguments arguments) {
   std::string address = "redis://127.0.0.1:7379";
   bool as_json = false, only_ready = false, only_leader = false;
   Flags flags(
-      "coterie status",
+      status_name,
       "Asks every node for its own view of the cluster. Exit code 1: the cluster is degraded.");
   flags.text("--url", "URL", address,
              "any node of the cluster: redis://[[USER]:PASSWORD@]HOST:PORT, or rediss:// for TLS; "
@@ -125,16 +125,11 @@ int status(Arguments arguments) {
            fmt::format("print only the leader's URL; exit code 1: none was elected within {:.0f} s",
                        leader_search_time.seconds()));
   if (const auto code = flags.parse(arguments)) return *code;
-  if (only_leader && (as_json || only_ready)) {
-    fmt::print(stderr,
-               "coterie status: --leader prints only a URL: leave out --json and --ready\n");
-    return exit_usage;
-  }
+  if (only_leader && (as_json || only_ready))
+    return complain(status_name, "--leader prints only a URL: leave out --json and --ready",
+                    exit_usage);
   Result<std::vector<client::RedisUrl>> urls = client::parse_redis_urls(address, login.context());
-  if (!urls) {
-    fmt::print(stderr, "coterie status: --url: {}\n", urls.error().message);
-    return exit_usage;
-  }
+  if (!urls) return complain(status_name, "--url: " + urls.error().message, exit_usage);
   warn_of_inherited_url(flags);
   drop_database(*urls);
   drop_client_options(*urls);
@@ -143,10 +138,7 @@ int status(Arguments arguments) {
       urls->front() = local.front();
   }
   urls = login.apply(*urls);
-  if (!urls) {
-    fmt::print(stderr, "coterie status: {}\n", urls.error().message);
-    return exit_code_for_login(urls.error());
-  }
+  if (!urls) return complain(status_name, urls.error().message, exit_code_for_login(urls.error()));
   if (only_ready && urls->size() > 1)
     client::warn("--ready asks the first URL, and the others have no effect");
   const std::vector<client::RedisUrl> entries =

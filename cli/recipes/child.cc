@@ -24,6 +24,8 @@
 #include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
 #include "coterie/os/child.h"
+#include "coterie/os/descriptor.h"
+#include "coterie/os/files.h"
 
 namespace coterie::cli {
 
@@ -54,14 +56,7 @@ std::unexpected<Error> cannot_start_child(int reason) {
 class ChildRun {
  public:
   explicit ChildRun(const ChildOptions& options) : options_(options) {}
-  ChildRun(const ChildRun&) = delete;
-  ChildRun& operator=(const ChildRun&) = delete;
-  ~ChildRun() {
-    close_childs_ends();
-    for (const int descriptor : {socket_, output_, errors_, terminal_}) {
-      if (descriptor >= 0) ::close(descriptor);
-    }
-  }
+  ~ChildRun() { close_childs_ends(); }
 
   Result<ChildEnd> run() {
     COTERIE_CHECK(open_descriptors());
@@ -74,7 +69,7 @@ class ChildRun {
     const std::stop_callback on_loss(options_.lease ? options_.lease->lost : std::stop_token(),
                                      [this] { stop(ChildEnd::Cause::lease_lost); });
     follow();
-    system_call([this] { return ::waitpid(watchdog_, nullptr, 0); });
+    os::reap(watchdog_);
     listener.reset();
     const bool had_terminal = take_terminal(end_.signal != 0);
     if (fork_error_ != 0) return cannot_start_child(fork_error_);
@@ -87,40 +82,34 @@ class ChildRun {
   }
 
  private:
+  static Result<void> open_pipe(os::Descriptor& ours, int& childs) {
+    os::Pipe pipe;
+    if (const int error = pipe.open(); error != 0) return cannot_start_child(error);
+    ours = std::move(pipe.read_end);
+    childs = pipe.write_end.release();
+    ::fcntl(ours.fd(), F_SETFL, O_NONBLOCK);
+    return {};
+  }
+
   Result<void> open_descriptors() {
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
       return cannot_start_child(errno);
-    socket_ = ends[0];
+    socket_ = os::Descriptor(ends[0]);
     plan_.socket = ends[1];
-    if (options_.output_max) {
-      if (::pipe2(ends, O_CLOEXEC) < 0) return cannot_start_child(errno);
-      output_ = ends[0];
-      plan_.output = ends[1];
-      ::fcntl(output_, F_SETFL, O_NONBLOCK);
-    }
-    if (options_.error_tail_max > 0) {
-      if (::pipe2(ends, O_CLOEXEC) < 0) return cannot_start_child(errno);
-      errors_ = ends[0];
-      plan_.errors = ends[1];
-      ::fcntl(errors_, F_SETFL, O_NONBLOCK);
-    }
+    if (options_.output_max) COTERIE_CHECK(open_pipe(output_, plan_.output));
+    if (options_.error_tail_max > 0) COTERIE_CHECK(open_pipe(errors_, plan_.errors));
     if (!options_.input) {
-      if (options_.signals != nullptr) terminal_ = ::open("/dev/tty", O_RDWR | O_CLOEXEC);
+      if (options_.signals != nullptr)
+        terminal_ = os::Descriptor(::open("/dev/tty", O_RDWR | O_CLOEXEC));
       return {};
     }
     // Unlike a pipe, a file in memory cannot block us, and cannot end early if we die.
     plan_.input = ::memfd_create("input", MFD_CLOEXEC);
     if (plan_.input < 0) return cannot_start_child(errno);
-    const std::string& input = *options_.input;
-    for (size_t done = 0; done < input.size();) {
-      const ssize_t size = system_call([&] {
-        return ::pwrite(plan_.input, input.data() + done, input.size() - done,
-                        static_cast<off_t>(done));
-      });
-      if (size < 0) return cannot_start_child(static_cast<int>(-size));
-      done += static_cast<size_t>(size);
-    }
+    if (const int error = os::write_all(plan_.input, *options_.input); error != 0)
+      return cannot_start_child(error);
+    ::lseek(plan_.input, 0, SEEK_SET);
     return {};
   }
 
@@ -176,22 +165,16 @@ class ChildRun {
     WatchdogPlan plan = plan_;
     plan.command = command.data();
     plan.environment = environment.data();
-    plan.terminal = uses_terminal_ ? terminal_ : -1;
-    sigset_t all;
-    sigset_t before;
-    ::sigfillset(&all);
-    ::pthread_sigmask(SIG_SETMASK, &all, &before);
-    watchdog_ = ::fork();
+    plan.terminal = uses_terminal_ ? terminal_.fd() : -1;
+    watchdog_ = os::fork_without_signals();
     if (watchdog_ == 0) become_watchdog(plan);
-    const int reason = errno;
-    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    if (watchdog_ < 0) return cannot_start_child(reason);
+    if (watchdog_ < 0) return cannot_start_child(-watchdog_);
     close_childs_ends();
     return {};
   }
 
   void stop(ChildEnd::Cause cause) const {
-    send_watchdog_message(socket_, WatchdogMessage::stop, static_cast<int64_t>(cause));
+    send_watchdog_message(socket_.fd(), WatchdogMessage::stop, static_cast<int64_t>(cause));
   }
 
   void follow() {
@@ -206,7 +189,7 @@ class ChildRun {
       }
       if (const Instant time = kill_time(); time > plan_.kill_at) {
         plan_.kill_at = time;
-        send_watchdog_message(socket_, WatchdogMessage::kill_at, time.ns);
+        send_watchdog_message(socket_.fd(), WatchdogMessage::kill_at, time.ns);
       }
       if (now >= plan_.kill_at) {  // in case it is the watchdog that has been stopped
         if (end_.cause == ChildEnd::Cause::itself && !stopping_)
@@ -216,7 +199,8 @@ class ChildRun {
       }
       // Renewals are passed on the more promptly, the nearer the watchdog is to acting.
       const Duration time = std::min((plan_.kill_at - options_.grace - now) / 4, timeout_at - now);
-      pollfd events[] = {{socket_, POLLIN, 0}, {output_, POLLIN, 0}, {errors_, POLLIN, 0}};
+      pollfd events[] = {
+          {socket_.fd(), POLLIN, 0}, {output_.fd(), POLLIN, 0}, {errors_.fd(), POLLIN, 0}};
       ::poll(events, 3, static_cast<int>(std::clamp<int64_t>(time.ms(), 5, 1000)));
     }
     read_output();
@@ -227,7 +211,7 @@ class ChildRun {
   bool read_messages() {
     while (true) {
       WatchdogMessage message;
-      const ssize_t size = ::recv(socket_, &message, sizeof message, MSG_DONTWAIT);
+      const ssize_t size = ::recv(socket_.fd(), &message, sizeof message, MSG_DONTWAIT);
       if (size < 0 && errno == EAGAIN) return true;
       // ECONNRESET only says that the watchdog has left a message unread. Its own are still there.
       if (size < 0 && (errno == ECONNRESET || errno == EINTR)) continue;
@@ -267,9 +251,9 @@ class ChildRun {
   // Reads at most what a pipe can hold, so that a child that writes without end delays no renewal.
   void read_output() {
     char bytes[65536];
-    for (int round = 0; round < 16 && output_ >= 0; ++round) {
-      const ssize_t size = system_call([&] { return ::read(output_, bytes, sizeof bytes); });
-      if (size == 0) ::close(std::exchange(output_, -1));
+    for (int round = 0; round < 16 && output_.is_open(); ++round) {
+      const ssize_t size = system_call([&] { return ::read(output_.fd(), bytes, sizeof bytes); });
+      if (size == 0) output_.reset();
       if (size <= 0) return;
       const size_t room = *options_.output_max - end_.output.size();
       end_.output.append(bytes, std::min(room, static_cast<size_t>(size)));
@@ -278,10 +262,10 @@ class ChildRun {
   }
 
   void pass_on_errors() {
-    if (errors_ < 0) return;
+    if (!errors_.is_open()) return;
     char bytes[65536];  // what a pipe holds
-    const ssize_t size = system_call([&] { return ::read(errors_, bytes, sizeof bytes); });
-    if (size == 0) ::close(std::exchange(errors_, -1));
+    const ssize_t size = system_call([&] { return ::read(errors_.fd(), bytes, sizeof bytes); });
+    if (size == 0) errors_.reset();
     if (size <= 0) return;
     std::fwrite(bytes, 1, static_cast<size_t>(size), stderr);
     std::string& tail = end_.error_tail.append(bytes, static_cast<size_t>(size));
@@ -293,36 +277,36 @@ class ChildRun {
     const std::lock_guard lock(mutex_);
     if (signal == SIGTSTP) take_terminal();
     if (signal == SIGCONT && uses_terminal_) give_terminal();
-    send_watchdog_message(socket_, WatchdogMessage::forward, signal);
+    send_watchdog_message(socket_.fd(), WatchdogMessage::forward, signal);
   }
 
   // When the terminal stops the child, our own job must stop too, so that the shell takes over.
   void on_suspension(int signal) {
-    if (terminal_ < 0) return;
+    if (!terminal_.is_open()) return;
     if (signal != SIGTTIN && signal != SIGTTOU) {
       if (take_terminal()) ::kill(0, SIGTSTP);
       return;
     }
     uses_terminal_ = true;
     if (give_terminal()) {
-      send_watchdog_message(socket_, WatchdogMessage::forward, SIGCONT);
+      send_watchdog_message(socket_.fd(), WatchdogMessage::forward, SIGCONT);
     } else {
       ::kill(0, signal);
     }
   }
 
   bool in_foreground(pid_t group) const {
-    return terminal_ >= 0 && group > 0 && ::tcgetpgrp(terminal_) == group;
+    return terminal_.is_open() && group > 0 && ::tcgetpgrp(terminal_.fd()) == group;
   }
 
   void remember_modes() {
-    if (termios modes{}; !modes_ && ::tcgetattr(terminal_, &modes) == 0) modes_ = modes;
+    if (termios modes{}; !modes_ && ::tcgetattr(terminal_.fd(), &modes) == 0) modes_ = modes;
   }
 
   bool give_terminal() {
     if (child_ > 0 && in_foreground(::getpgrp())) {
       remember_modes();
-      ::tcsetpgrp(terminal_, child_);
+      ::tcsetpgrp(terminal_.fd(), child_);
     }
     return in_foreground(child_);
   }
@@ -336,8 +320,8 @@ class ChildRun {
     ::sigemptyset(&background_write);
     ::sigaddset(&background_write, SIGTTOU);
     ::pthread_sigmask(SIG_BLOCK, &background_write, &before);
-    ::tcsetpgrp(terminal_, ::getpgrp());
-    if (repair && modes_) ::tcsetattr(terminal_, TCSANOW, &*modes_);
+    ::tcsetpgrp(terminal_.fd(), ::getpgrp());
+    if (repair && modes_) ::tcsetattr(terminal_.fd(), TCSANOW, &*modes_);
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
     return true;
   }
@@ -345,10 +329,7 @@ class ChildRun {
   const ChildOptions& options_;
   WatchdogPlan plan_;
   ChildEnd end_;
-  int socket_ = -1;
-  int output_ = -1;
-  int errors_ = -1;
-  int terminal_ = -1;
+  os::Descriptor socket_, output_, errors_, terminal_;
   pid_t watchdog_ = 0;
   int fork_error_ = 0;
   bool stopping_ = false;

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/in_context.h"
 #include "coterie/base/text/written_number.h"
 
 namespace coterie::cli {
@@ -28,9 +29,7 @@ std::vector<std::string> take_child_command(Arguments& arguments, Flags& flags) 
 }
 
 Result<Duration> read_duration_flag(std::string_view flag, const std::string& text) {
-  const Result<Duration> time = read_duration(read_number(text) ? text + "s" : text);
-  if (!time) return fail(Fault::invalid, fmt::format("{}: {}", flag, time.error().message));
-  return time;
+  return in_context(flag, read_duration(read_number(text) ? text + "s" : text));
 }
 
 Result<int32_t> read_priority_flag(const std::string& text) {

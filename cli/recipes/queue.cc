@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/in_context.h"
 #include "cli/recipes/child_flags.h"
 #include "cli/recipes/queue_verb.h"
 #include "cli/recipes/report.h"
@@ -74,9 +75,8 @@ Result<std::optional<Duration>> QueueVerb::duration(const std::string& flag) con
 
 Result<std::optional<uint64_t>> QueueVerb::number(const std::string& flag) const {
   if (!flags_.given(flag)) return std::optional<uint64_t>();
-  const Result<uint64_t> value = read_whole_number(flags_.value(flag));
-  if (!value) return fail(Fault::invalid, fmt::format("{}: {}", flag, value.error().message));
-  return std::optional(*value);
+  COTERIE_TRY(value, in_context(flag, read_whole_number(flags_.value(flag))));
+  return std::optional(value);
 }
 
 int QueueVerb::failed(const Error& error) const {
@@ -132,9 +132,7 @@ Result<void> put_payloads(QueueVerb& verb, const std::string& id,
     payloads.front() = std::move(input);
   }
   for (size_t i = 0; verb.has_json_data() && i < payloads.size(); ++i) {
-    if (const auto value = recipes::parse_job_json(payloads[i], fmt::format("payload {}", i + 1));
-        !value)
-      return std::unexpected(value.error());
+    COTERIE_CHECK(recipes::parse_job_json(payloads[i], fmt::format("payload {}", i + 1)));
   }
   const client::Limit limit = limit_of_wait(wait, {});
   const size_t batch =

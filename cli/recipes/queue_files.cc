@@ -15,6 +15,7 @@
 
 #include "cli/common/files.h"
 #include "coterie/base/text/readable.h"
+#include "coterie/os/descriptor.h"
 #include "coterie/server/resp/request_parser.h"
 
 namespace coterie::cli {
@@ -23,12 +24,11 @@ namespace {
 
 // Of a line that is too long, its end.
 std::string last_progress_line(const JobFile& file) {
-  const int descriptor = ::open(file.path().c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (descriptor < 0) return {};
+  const os::Descriptor opened(::open(file.path().c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  if (!opened.is_open()) return {};
   std::string tail(recipes::job_progress_bytes_max, '\0');
-  const off_t from = std::max<off_t>(::lseek(descriptor, 0, SEEK_END) - std::ssize(tail), 0);
-  const ssize_t size = ::pread(descriptor, tail.data(), tail.size(), from);
-  ::close(descriptor);
+  const off_t from = std::max<off_t>(::lseek(opened.fd(), 0, SEEK_END) - std::ssize(tail), 0);
+  const ssize_t size = ::pread(opened.fd(), tail.data(), tail.size(), from);
   tail.resize(size < 0 ? 0 : static_cast<size_t>(size));
   tail.erase(tail.find_last_not_of("\r\n") + 1);
   return tail.substr(tail.find_last_of("\r\n") + 1);

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/in_context.h"
 #include "cli/common/secret_arguments.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_text.h"
@@ -27,12 +28,6 @@ jobs::JobCommand job_command(JobWords words, const server::ServeOptions& options
   if (std::getenv("TMPDIR") == nullptr) variables.push_back("TMPDIR=" + options.data);
   words.insert(words.begin(), os::own_program());
   return {std::move(words), std::move(variables)};
-}
-
-Result<Duration> job_duration(std::string_view flag, const std::string& text) {
-  Result<Duration> duration = parse_duration(text);
-  if (!duration) duration.error().message.insert(0, fmt::format("{}: ", flag));
-  return duration;
 }
 
 Result<std::string> backup_place(const std::string& given, const std::string& data) {
@@ -79,13 +74,14 @@ Result<void> parse_backup_job(const ServeSettings& settings, server::ServeOption
   JobWords words{"backup", "--continuous", "--to", place};
   words.append_range(key);
   if (!settings.backup_retain.empty()) {
-    COTERIE_CHECK(job_duration("--backup-retain", settings.backup_retain));
+    COTERIE_CHECK(in_context("--backup-retain", parse_duration(settings.backup_retain)));
     words.insert(words.end(), {"--retain", settings.backup_retain});
   }
   options.jobs.backup = job_command(std::move(words), options);
   const std::string every = in_lower_case(without_blanks(settings.backup_verify_every));
   if (every == "never") return {};
-  COTERIE_TRY(interval, job_duration("--backup-verify-every", every.empty() ? "1d" : every));
+  COTERIE_TRY(interval,
+              in_context("--backup-verify-every", parse_duration(every.empty() ? "1d" : every)));
   words = {"backup", "verify", "--from", place};
   words.append_range(key);
   options.jobs.verification = job_command(std::move(words), options);

@@ -8,11 +8,11 @@
 #include <fmt/format.h>
 
 #include "cli/common/files.h"
+#include "cli/common/in_context.h"
 #include "cli/common/login_flags.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/member_link.h"
 #include "coterie/base/text/host.h"
-#include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/client/warning.h"
 #include "coterie/server/serve/join_target.h"
@@ -86,11 +86,11 @@ Result<std::vector<client::RedisUrl>> parse_join_urls(const ServeSettings& setti
                     urls.front().address() + ", or leave out the certificates");
   if (urls.empty()) return urls;
   COTERIE_TRY(path, parse_path("--join-password-file", settings.join_password_file));
-  const Result<Password> password = path.empty() ? Password{} : read_password_file(path);
-  if (!password)
-    return fail(password.error().fault, "--join-password-file: " + password.error().message);
+  COTERIE_TRY(password, path.empty()
+                            ? Password{}
+                            : in_context("--join-password-file", read_password_file(path)));
   for (client::RedisUrl& url : urls) {
-    replace_by_flag(url.password, password->text, "--join-password-file");
+    replace_by_flag(url.password, password.text, "--join-password-file");
     if (!path.empty()) url.password_file = path;
     if ((url.user + url.password + url.password_file).empty()) url.password = options.password;
     if (!url.use_tls) continue;
@@ -102,28 +102,10 @@ Result<std::vector<client::RedisUrl>> parse_join_urls(const ServeSettings& setti
   return urls;
 }
 
-Result<void> check_set_aside(const std::string& value, bool joins) {
-  if (value == "false" || (value == "true" && !joins)) return {};
-  if (value == "true") {
-    return fail(Fault::invalid,
-                "--set-aside-when-removed and --join exclude each other: a node that was removed "
-                "would add itself again");
-  }
-  return fail(Fault::invalid, fmt::format("--set-aside-when-removed: '{}' is not one of true|false",
-                                          readable(value)));
-}
-
-Result<bool> parse_member_switch(std::string_view name, const std::string& text) {
-  const std::string value = in_lower_case(without_blanks(text));
-  if (value == "true" || value == "false") return value == "true";
-  return fail(Fault::invalid,
-              fmt::format("--{}: '{}' is not one of true|false", name, readable(value)));
-}
-
 Result<void> parse_kind_of_member(const ServeSettings& settings, bool joins,
                                   server::ServeOptions& options) {
-  COTERIE_TRY(read_replica, parse_member_switch("read-replica", settings.read_replica));
-  COTERIE_TRY(witness, parse_member_switch("witness", settings.witness));
+  COTERIE_TRY(read_replica, parse_switch("--read-replica", settings.read_replica));
+  COTERIE_TRY(witness, parse_switch("--witness", settings.witness));
   if (read_replica && !joins)
     return fail(Fault::invalid, "--read-replica needs --join URL, the cluster that it copies");
   if (witness && read_replica)
@@ -174,9 +156,15 @@ Result<void> parse_peer_address(const ServeSettings& settings, server::ServeOpti
 
 Result<void> parse_join(const ServeSettings& settings, server::ServeOptions& options) {
   COTERIE_TRY(urls, parse_join_urls(settings, options));
-  COTERIE_CHECK(parse_kind_of_member(settings, !urls.empty(), options));
   const bool joins = !urls.empty();
-  COTERIE_CHECK(check_set_aside(settings.set_aside_when_removed, joins));
+  COTERIE_CHECK(parse_kind_of_member(settings, joins, options));
+  COTERIE_TRY(sets_aside,
+              parse_switch("--set-aside-when-removed", settings.set_aside_when_removed));
+  if (sets_aside && joins) {
+    return fail(Fault::invalid,
+                "--set-aside-when-removed and --join exclude each other: a node that was removed "
+                "would add itself again");
+  }
   if (joins) options.join = std::make_shared<JoinByClientPort>(std::move(urls));
   // Nothing else on its machine tells the first node of a grown cluster that it has lost its disk.
   options.awaits_cluster = !joins && without_blanks(settings.cluster).empty() &&

@@ -5,25 +5,19 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/in_context.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/parameters.h"
 
 namespace coterie::cli {
 
-namespace {
-
-Result<void> read_allow_list(std::string_view flag, const std::string& text, AllowList& list) {
-  auto parsed = AllowList::parse(without_blanks(text));
-  if (!parsed) return fail(Fault::invalid, fmt::format("{}: {}", flag, parsed.error().message));
-  list = *std::move(parsed);
-  return {};
-}
-
-}  // namespace
-
 Result<void> check_limit_settings(const ServeSettings& settings, server::ServeOptions& options) {
-  COTERIE_CHECK(read_allow_list("--allow-http", settings.allow_http, options.allowed_http));
-  COTERIE_CHECK(read_allow_list("--allow-peers", settings.allow_peers, options.allowed_peers));
+  COTERIE_TRY(http,
+              in_context("--allow-http", AllowList::parse(without_blanks(settings.allow_http))));
+  options.allowed_http = std::move(http);
+  COTERIE_TRY(peers,
+              in_context("--allow-peers", AllowList::parse(without_blanks(settings.allow_peers))));
+  options.allowed_peers = std::move(peers);
   // CONFIG SET can change these too.
   const std::pair<std::string_view, std::string_view> parameters[] = {
       {"allow-clients", settings.allow_clients},

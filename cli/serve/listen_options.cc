@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <grp.h>
 
+#include "cli/common/in_context.h"
 #include "cli/serve/join_options.h"
 #include "coterie/base/text/host.h"
 #include "coterie/base/text/readable.h"
@@ -28,9 +29,9 @@ Result<std::vector<world::ListenAddress>> parse_listen_list(std::string_view tex
     if (item.starts_with('/') || item.starts_with("unix:/"))
       return fail(Fault::invalid, "--listen takes HOST:PORT: for a socket, use --unixsocket PATH");
     const bool is_optional = item.starts_with('-');
-    const Result<world::HostPort> place = world::parse_host_port(item.substr(is_optional ? 1 : 0));
-    if (!place) return fail(Fault::invalid, "--listen: " + place.error().message);
-    all.push_back({*place, is_optional, has_several});
+    COTERIE_TRY(place,
+                in_context("--listen", world::parse_host_port(item.substr(is_optional ? 1 : 0))));
+    all.push_back({place, is_optional, has_several});
   } while (!text.empty());
   if (all.size() > world::listening_addresses_max)
     return fail(Fault::invalid,

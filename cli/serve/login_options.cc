@@ -1,10 +1,11 @@
 // See login_options.h.
 #include "cli/serve/login_options.h"
 
-#include <algorithm>
+#include <ranges>
 
 #include <fmt/format.h>
 
+#include "cli/common/in_context.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_number.h"
 #include "coterie/base/text/written_text.h"
@@ -43,10 +44,8 @@ Result<Duration> parse_leeway(std::string_view given) {
 
 Result<std::vector<std::string>> parse_token_users(std::string_view list) {
   std::vector<std::string> patterns;
-  while (!list.empty()) {
-    const size_t comma = std::min(list.find(','), list.size());
-    const std::string_view pattern = without_blanks(list.substr(0, comma));
-    list.remove_prefix(std::min(comma + 1, list.size()));
+  for (const auto item : std::views::split(list, ',')) {
+    const std::string_view pattern = without_blanks(std::string_view(item));
     if (pattern == "default")
       return fail(Fault::invalid, "--jwt-users: a token cannot log in the default user");
     if (pattern.find_first_of(" \t\r\n") != pattern.npos) {
@@ -87,8 +86,7 @@ Result<server::TokenOptions> parse_token_options(const ServeSettings& settings) 
   }
   if (options.user_claim.empty())
     return fail(Fault::invalid, "--jwt-user-claim is empty: name a claim, such as sub");
-  if (const auto keys = token::KeyFile::open(path); !keys)
-    return fail(keys.error().fault, "--jwt-keys-file: " + keys.error().message);
+  COTERIE_CHECK(in_context("--jwt-keys-file", token::KeyFile::open(path)));
   return options;
 }
 

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/in_context.h"
 #include "cli/serve/join_options.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_text.h"
@@ -69,10 +70,9 @@ Result<void> parse_peer_tls(const ServeSettings& settings, server::ServeOptions&
   const auto check = [self = options.node, host = own.host](const tls::Credentials& credentials) {
     return world::check_own_credentials(credentials, self, host);
   };
-  auto credentials = tls::Reloadable::open(files, {}, tls::wall_clock(), check);
-  if (!credentials)
-    return fail(credentials.error().fault, "TLS between nodes: " + credentials.error().message);
-  options.peer_credentials = *std::move(credentials);
+  COTERIE_TRY(opened, in_context("TLS between nodes",
+                                 tls::Reloadable::open(files, {}, tls::wall_clock(), check)));
+  options.peer_credentials = std::move(opened);
   options.peer_tls_optional = mode == "optional";
   if (options.tls_credentials && settings.insecure_network != "true" &&
       shares_an_authority(options.peer_credentials->credentials(),

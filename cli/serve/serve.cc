@@ -44,8 +44,7 @@ void declare(Flags& flags, ServeSettings& settings, Switches& switches) {
   }
   flags.heading("Other parameters");
   for (const state::ClusterSetting& parameter : state::cluster_setting_table()) {
-    const auto is_its_row = [&](const ServeSetting& row) { return parameter.name == row.name; };
-    if (std::ranges::any_of(serve_settings, is_its_row)) continue;
+    if (std::ranges::contains(serve_settings, parameter.name, &ServeSetting::name)) continue;
     flags.text(fmt::format("--{}", parameter.name), "VALUE",
                settings.parameters[std::string(parameter.name)],
                "as with CONFIG SET; applies to the whole cluster");

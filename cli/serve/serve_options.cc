@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "cli/common/files.h"
+#include "cli/common/in_context.h"
 #include "cli/operate/own_node.h"
 #include "cli/serve/encryption_options.h"
 #include "cli/serve/job_options.h"
@@ -44,12 +45,6 @@ Result<uint64_t> parse_number(std::string_view text, std::string_view what,
               fmt::format("{} '{}' is not a number from 1 to {}", what, text, most));
 }
 
-Result<world::HostPort> parse_address(std::string_view flag, const std::string& text) {
-  Result<world::HostPort> address = world::parse_host_port(text);
-  if (!address) return fail(Fault::invalid, fmt::format("{}: {}", flag, address.error().message));
-  return address;
-}
-
 template <class T>
 Result<T> one_of(std::string_view flag, const std::string& text,
                  std::initializer_list<std::pair<const char*, T>> all) {
@@ -67,11 +62,7 @@ Result<Password> read_password(const ServeSettings& settings) {
     return fail(Fault::invalid, "--requirepass and --requirepass-file exclude each other");
   }
   COTERIE_TRY(path, parse_path("--requirepass-file", settings.requirepass_file));
-  auto password = read_password_file(path);
-  if (!password) {
-    return fail(password.error().fault, "--requirepass-file: " + password.error().message);
-  }
-  return password;
+  return in_context("--requirepass-file", read_password_file(path));
 }
 
 Result<void> parse_client_io(const ServeSettings& settings, server::ServeOptions& options) {
@@ -83,18 +74,17 @@ Result<void> parse_client_io(const ServeSettings& settings, server::ServeOptions
 }
 
 Result<void> parse_timeouts(const ServeSettings& settings, server::ServeOptions& options) {
-  const Result<Duration> request = parse_duration(settings.request_timeout);
-  if (!request) return fail(Fault::invalid, "--request-timeout: " + request.error().message);
-  options.request_timeout = *request;
-  const Result<Duration> election = parse_duration(settings.election_timeout);
-  if (!election) return fail(Fault::invalid, "--election-timeout: " + election.error().message);
-  if (*election < election_timeout_least || *election > election_timeout_most) {
+  COTERIE_TRY(request, in_context("--request-timeout", parse_duration(settings.request_timeout)));
+  options.request_timeout = request;
+  COTERIE_TRY(election,
+              in_context("--election-timeout", parse_duration(settings.election_timeout)));
+  if (election < election_timeout_least || election > election_timeout_most) {
     return fail(Fault::invalid,
                 fmt::format("--election-timeout: '{}' is out of range: give {}ms to {}s",
                             settings.election_timeout, election_timeout_least.ms(),
                             election_timeout_most.ms() / 1'000));
   }
-  options.election_timeout = *election;
+  options.election_timeout = election;
   // Only for tests. As a variable it also reaches the nodes that other programs start.
   const char* tolerated = std::getenv("COTERIE_TOLERATED_SILENCE");
   if (tolerated == nullptr || *tolerated == '\0') return {};
@@ -112,26 +102,20 @@ Result<void> parse_timeouts(const ServeSettings& settings, server::ServeOptions&
 // word.
 ServeSettings without_slips(ServeSettings settings) {
   for (std::string ServeSettings::*value :
-       {&ServeSettings::node, &ServeSettings::listen, &ServeSettings::http, &ServeSettings::fsync,
-        &ServeSettings::request_timeout, &ServeSettings::election_timeout,
-        &ServeSettings::maxclients, &ServeSettings::io_threads, &ServeSettings::io_uring,
-        &ServeSettings::disk_io, &ServeSettings::log_level, &ServeSettings::log_format,
-        &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
-        &ServeSettings::set_aside_when_removed})
+       {&ServeSettings::node, &ServeSettings::listen, &ServeSettings::request_timeout,
+        &ServeSettings::election_timeout, &ServeSettings::maxclients, &ServeSettings::io_threads})
     settings.*value = without_blanks(settings.*value);
   for (std::string ServeSettings::*word :
        {&ServeSettings::http, &ServeSettings::fsync, &ServeSettings::disk_io,
         &ServeSettings::io_uring, &ServeSettings::log_level, &ServeSettings::log_format,
         &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
         &ServeSettings::set_aside_when_removed})
-    settings.*word = in_lower_case(settings.*word);
+    settings.*word = in_lower_case(without_blanks(settings.*word));
   return settings;
 }
 
 Result<void> parse_accepted_risks(const ServeSettings& settings, server::ServeOptions& options) {
-  COTERIE_TRY(insecure, one_of<bool>("--insecure-network", settings.insecure_network,
-                                     {{"true", true}, {"false", false}}));
-  static_cast<void>(insecure);
+  COTERIE_CHECK(parse_switch("--insecure-network", settings.insecure_network));
   COTERIE_TRY(dropped, server::parse_safeguards(settings.drop_safeguards));
   options.dropped_safeguards = dropped;
   for (const auto& [flag, text, accepts] :
@@ -142,8 +126,7 @@ Result<void> parse_accepted_risks(const ServeSettings& settings, server::ServeOp
         std::tuple{"--audit-accept-loss", &settings.audit_accept_loss, &options.accepts_audit_loss},
         std::tuple{"--accept-differing-replicas", &settings.accept_differing_replicas,
                    &options.accepts_differences}}) {
-    const std::string word = in_lower_case(without_blanks(*text));
-    COTERIE_TRY(is_given, one_of<bool>(flag, word, {{"true", true}, {"false", false}}));
+    COTERIE_TRY(is_given, parse_switch(flag, *text));
     *accepts = is_given;
   }
   return {};
@@ -277,7 +260,7 @@ Result<void> parse_addresses(const ServeSettings& settings, server::ServeOptions
   options.advertised_listen = for_clients;
   options.http = options.advertised_http = {};
   if (settings.http != "off") {
-    COTERIE_TRY(http, parse_address("--http", settings.http));
+    COTERIE_TRY(http, in_context("--http", world::parse_host_port(settings.http)));
     options.http = http;
     COTERIE_TRY(for_people, advertised("--announce-http", settings.announce_http, http, options));
     options.advertised_http = for_people;
@@ -295,6 +278,11 @@ Result<void> parse_addresses(const ServeSettings& settings, server::ServeOptions
 
 }  // namespace
 
+Result<bool> parse_switch(std::string_view flag, std::string_view text) {
+  const std::string word = readable(in_lower_case(without_blanks(text)));
+  return one_of<bool>(flag, word, {{"true", true}, {"false", false}});
+}
+
 Result<world::HostPort> parse_host(std::string_view flag, std::string_view given, uint16_t usual) {
   const std::string text(without_blanks(given));
   if (!text.empty() && text.find_first_not_of("0123456789") == std::string::npos) {
@@ -303,7 +291,8 @@ Result<world::HostPort> parse_host(std::string_view flag, std::string_view given
         fmt::format("{}: found only the number {}, expected HOST or HOST:PORT", flag, text));
   }
   const bool has_port = text.find(':') != std::string::npos && !text.ends_with(']');
-  return parse_address(flag, has_port ? text : fmt::format("{}:{}", text, usual));
+  return in_context(flag,
+                    world::parse_host_port(has_port ? text : fmt::format("{}:{}", text, usual)));
 }
 
 Result<std::string> parse_path(std::string_view flag, const std::string& text) {
@@ -339,7 +328,7 @@ Result<std::map<NodeId, world::HostPort>> parse_cluster(std::string_view given,
                   fmt::format("{}: '{}' is not NODE=HOST:PORT, as in 1=10.0.0.1:7579", flag, item));
     }
     COTERIE_TRY(number, parse_number(item.substr(0, equals), flag + ": node"));
-    COTERIE_TRY(address, parse_address(flag, item.substr(equals + 1)));
+    COTERIE_TRY(address, in_context(flag, world::parse_host_port(item.substr(equals + 1))));
     if (address.port == 0) {
       return fail(Fault::invalid,
                   fmt::format("{}: '{}' needs a port, so that the other nodes can connect to it",
@@ -372,10 +361,8 @@ Result<Duration> parse_duration(std::string_view text) {
 
 void apply_config(const Settings& config, ServeSettings& settings) {
   for (const auto& [name, value] : config) {
-    const auto setting =
-        std::find_if(std::begin(serve_settings), std::end(serve_settings),
-                     [&wanted = name](const ServeSetting& one) { return wanted == one.name; });
-    const bool has_flag = setting != std::end(serve_settings);
+    const auto setting = std::ranges::find(serve_settings, name, &ServeSetting::name);
+    const bool has_flag = setting != serve_settings.end();
     (has_flag ? settings.*setting->member : settings.parameters[name]) = value.text;
   }
 }

@@ -145,6 +145,9 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& settings,
 // name is meant.
 Result<std::string> parse_path(std::string_view flag, const std::string& text);
 
+// "true" or "false", in any case.
+Result<bool> parse_switch(std::string_view flag, std::string_view text);
+
 // HOST:PORT, or HOST alone with the port `usual`.
 Result<world::HostPort> parse_host(std::string_view flag, std::string_view given, uint16_t usual);
 

@@ -20,6 +20,15 @@ std::string complaint(const ServeSettings& settings) {
   return options ? "" : options.error().message;
 }
 
+ServeSettings settings_in(const std::string& config, ServeSettings settings = {}) {
+  apply_config(parse_config(config, "c.toml").value(), settings);
+  return settings;
+}
+
+Result<server::ServeOptions> options_of(const std::string& config) {
+  return check_serve_settings(settings_in(config));
+}
+
 ServeSettings member(const std::string& node, const std::string& cluster) {
   ServeSettings settings;
   settings.node = node;
@@ -28,12 +37,8 @@ ServeSettings member(const std::string& node, const std::string& cluster) {
 }
 
 TEST(ServeOptions, SeveralAddressesAndASocket) {
-  ServeSettings settings;
-  apply_config(
-      parse_config("listen = ['-[::]:1', '127.0.0.1:1']\nunixsocket = 's'\nunixsocketperm = 0o660",
-                   "c")
-          .value(),
-      settings);
+  ServeSettings settings =
+      settings_in("listen = ['-[::]:1', '127.0.0.1:1']\nunixsocket = 's'\nunixsocketperm = 0o660");
   const server::ServeOptions options = check_serve_settings(settings).value();
   EXPECT_EQ(options.advertised_listen.text(), "127.0.0.1:1");
   EXPECT_EQ(options.default_peer_address, "");
@@ -121,13 +126,11 @@ TEST(ServeOptions, AWildcardIsAdvertisedAsTheNodesOwnHost) {
 }
 
 TEST(ServeOptions, AddressesToBindAndToAnnounceAreSeparate) {
-  ServeSettings settings = member("1", "1=203.0.113.1:17579,2=203.0.113.2:17579");
-  apply_config(parse_config("listen = '0.0.0.0:7379'\nannounce = 'one.example:17379'\n"
-                            "announce-http = '[2001:db8::1]'\npeer-listen = '10.0.0.1:7579'\n"
-                            "insecure-network = true\n",
-                            "c.toml")
-                   .value(),
-               settings);
+  const ServeSettings settings = settings_in(
+      "listen = '0.0.0.0:7379'\nannounce = 'one.example:17379'\n"
+      "announce-http = '[2001:db8::1]'\npeer-listen = '10.0.0.1:7579'\n"
+      "insecure-network = true\n",
+      member("1", "1=203.0.113.1:17579,2=203.0.113.2:17579"));
   const auto options = check_serve_settings(settings);
   ASSERT_TRUE(options) << options.error().message;
   EXPECT_EQ(options->listen.first().text(), "0.0.0.0:7379");
@@ -140,9 +143,7 @@ TEST(ServeOptions, AddressesToBindAndToAnnounceAreSeparate) {
 TEST(ServeOptions, TheClusterPortIsAnotherPortOrNone) {
   ServeSettings settings;
   EXPECT_EQ(check_serve_settings(settings)->listen.cluster_port, std::nullopt);
-  apply_config(
-      parse_config("cluster-port = 7679\nannounce-cluster-port = 17679\n", "c.toml").value(),
-      settings);
+  settings = settings_in("cluster-port = 7679\nannounce-cluster-port = 17679\n");
   EXPECT_EQ(check_serve_settings(settings)->listen.cluster_port, 7679);
   EXPECT_EQ(check_serve_settings(settings)->advertised_cluster_port, 17679);
   for (const char* wrong : {"7379", "65536", "-1", "localhost:7679", ""}) {
@@ -189,26 +190,16 @@ TEST(ServeOptions, ANodeWithoutClusterStatesItsPeerAddress) {
   EXPECT_THAT(complaint(settings), HasSubstr("--join: "));
 }
 
-TEST(ServeOptions, HttpCanBeOff) {
-  ServeSettings settings;
-  settings.http = "off";
-  EXPECT_EQ(check_serve_settings(settings)->http.host, "");
-}
+TEST(ServeOptions, HttpCanBeOff) { EXPECT_EQ(options_of("http = 'off'")->http.host, ""); }
 
 TEST(ServeOptions, WordsAndTimes) {
-  ServeSettings settings;
-  settings.fsync = "sometimes";
-  EXPECT_THAT(complaint(settings),
-              HasSubstr("--fsync: 'sometimes' is not one of always|interval|never"));
-  settings = {};
-  settings.log_level = "loud";
-  EXPECT_THAT(complaint(settings), HasSubstr("debug|info|warning|error"));
-  settings = {};
-  settings.log_format = "xml";
-  EXPECT_THAT(complaint(settings), HasSubstr("text|json"));
-  settings = {};
-  settings.insecure_network = "yes";
-  EXPECT_THAT(complaint(settings), HasSubstr("true|false"));
+  const std::pair<const char*, const char*> wrong_words[] = {
+      {"fsync = 'sometimes'", "--fsync: 'sometimes' is not one of always|interval|never"},
+      {"log-level = 'loud'", "debug|info|warning|error"},
+      {"log-format = 'xml'", "text|json"},
+      {"insecure-network = 'yes'", "true|false"}};
+  for (const auto& [line, why] : wrong_words)
+    EXPECT_THAT(complaint(settings_in(line)), HasSubstr(why));
   EXPECT_EQ(parse_duration("500ms").value(), milliseconds(500));
   EXPECT_EQ(parse_duration("10s").value(), seconds(10));
   EXPECT_EQ(parse_duration("2m").value(), seconds(120));
@@ -248,9 +239,7 @@ TEST(ServeOptions, AnAddressIsAHostAndAPort) {
 }
 
 TEST(ServeOptions, ATildeIsNoHome) {
-  ServeSettings settings;
-  settings.data = "~/coterie";
-  EXPECT_THAT(complaint(settings),
+  EXPECT_THAT(complaint(settings_in("data = '~/coterie'")),
               HasSubstr("--data: '~/coterie' is not an absolute path: write /"));
 }
 
@@ -325,24 +314,14 @@ TEST(Password, WhatNobodyCanMeanIsRefused) {
 }
 
 TEST(Config, NamesTheFlags) {
-  const auto config = parse_config(
+  const ServeSettings settings = settings_in(
       "node = 2\nlisten = '127.0.0.1:1'\ninsecure-network = true\n[cluster]\n1 = 'a:1'\n2 = "
-      "'b:2'\n",
-      "c.toml");
-  ASSERT_TRUE(config) << config.error().message;
-  ServeSettings settings;
-  apply_config(*config, settings);
+      "'b:2'\n");
   EXPECT_EQ(settings.node, "2");
   EXPECT_EQ(settings.listen, "127.0.0.1:1");
   EXPECT_EQ(settings.insecure_network, "true");
   EXPECT_EQ(settings.cluster, "1=a:1,2=b:2");
   EXPECT_EQ(settings.fsync, "always");
-}
-
-Result<server::ServeOptions> options_of(const std::string& text) {
-  ServeSettings settings;
-  apply_config(parse_config(text, "c.toml").value(), settings);
-  return check_serve_settings(settings);
 }
 
 TEST(Config, NumbersAreReadAsTheyAreWritten) {

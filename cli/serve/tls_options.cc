@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/in_context.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/net/sockets/tls_acceptor.h"
@@ -85,9 +86,9 @@ Result<world::TlsPort> parse_tls_port(const ServeSettings& settings) {
   port.user_name = user_name;
   port.accepts_plaintext = plaintext;
   if (settings.tls_handshake_timeout.empty()) return port;
-  const Result<Duration> timeout = parse_duration(without_blanks(settings.tls_handshake_timeout));
-  if (!timeout) return fail(Fault::invalid, "--tls-handshake-timeout: " + timeout.error().message);
-  port.timeout = *timeout;
+  const std::string_view given = without_blanks(settings.tls_handshake_timeout);
+  COTERIE_TRY(timeout, in_context("--tls-handshake-timeout", parse_duration(given)));
+  port.timeout = timeout;
   return port;
 }
 
@@ -115,14 +116,13 @@ Result<void> parse_tls(const ServeSettings& settings, server::ServeOptions& opti
   COTERIE_TRY(certificate, parse_path("--tls-cert-file", settings.tls_cert_file));
   COTERIE_TRY(key, parse_path("--tls-key-file", settings.tls_key_file));
   COTERIE_TRY(authorities, parse_path("--tls-ca-cert-file", settings.tls_ca_cert_file));
-  auto credentials = tls::Reloadable::open({.certificate = certificate,
-                                            .key = key,
-                                            .authorities = authorities,
-                                            .key_password = settings.tls_key_file_pass},
-                                           policy, tls::wall_clock());
-  if (!credentials)
-    return fail(credentials.error().fault, "TLS for clients: " + credentials.error().message);
-  port.credentials = options.tls_credentials = *std::move(credentials);
+  const tls::Files files{.certificate = certificate,
+                         .key = key,
+                         .authorities = authorities,
+                         .key_password = settings.tls_key_file_pass};
+  COTERIE_TRY(credentials, in_context("TLS for clients",
+                                      tls::Reloadable::open(files, policy, tls::wall_clock())));
+  port.credentials = options.tls_credentials = std::move(credentials);
   options.tls_port = std::make_shared<const world::TlsPort>(std::move(port));
   return {};
 }

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cli/common/files.h"
+#include "cli/common/in_context.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/all_commands.h"
@@ -80,11 +81,10 @@ Result<void> parse_user_options(const ServeSettings& settings, server::ServeOpti
   file.may_be_edited = from == "auto" && is_newer_than_node(file.path, options.data);
   file.read = [path = file.path] { return read_lines_of_bytes(path, acl_file_bytes_max); };
   file.write = [path = file.path](std::string_view text) { return replace_file(path, text); };
-  Result<std::string> text = file.read();
-  if (!text) return fail(text.error().fault, "--aclfile: " + text.error().message);
-  if (const auto users = state::users_in_file(*text, file.path, server::command_table()); !users)
+  COTERIE_TRY(text, in_context("--aclfile", file.read()));
+  if (const auto users = state::users_in_file(text, file.path, server::command_table()); !users)
     return fail(Fault::invalid, "--aclfile: " + users.error().message);
-  file.text_at_start = *std::move(text);
+  file.text_at_start = std::move(text);
   return {};
 }
 

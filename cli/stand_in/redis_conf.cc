@@ -10,6 +10,7 @@
 #include <glob.h>
 
 #include "cli/common/files.h"
+#include "cli/common/in_context.h"
 #include "cli/serve/serve_options.h"
 #include "cli/stand_in/image_variables.h"
 #include "coterie/base/text/readable.h"
@@ -64,9 +65,8 @@ Result<Directives> directives_in_input() {
   for (char c = 0; bytes.size() <= conf_bytes_max && std::cin.get(c);) bytes += c;
   if (bytes.size() > conf_bytes_max)
     return fail(Fault::invalid, "standard input has more than 16 MiB");
-  const Result<std::string> text = decode_text(bytes, {.passes_utf8 = true});
-  if (!text) return fail(Fault::invalid, "standard input: " + text.error().message);
-  return directives_in_text(*text, "standard input");
+  COTERIE_TRY(text, in_context("standard input", decode_text(bytes, {.passes_utf8 = true})));
+  return directives_in_text(text, "standard input");
 }
 
 Result<void> add_directives(const Result<Directives>& read, size_t depth, RedisConf& conf) {

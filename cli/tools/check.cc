@@ -12,6 +12,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/files.h"
 #include "cli/common/terminal.h"
@@ -38,8 +39,7 @@ double seconds_since(Clock::time_point start) {
 }
 
 int refuse(int code, const std::string& why) {
-  fmt::print(stderr, "coterie check: {}\n", checker::printable(why));
-  return code;
+  return complain("coterie check", checker::printable(why), code);
 }
 
 struct Given {

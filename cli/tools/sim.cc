@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/files.h"
 #include "cli/subcommands.h"
@@ -70,9 +71,8 @@ std::string all_kinds() {
   return text;
 }
 
-int refuse(const std::string& why) {
-  fmt::print(stderr, "coterie sim: {}\n", why);
-  return exit_usage;
+int refuse(std::string_view why, int code = exit_usage) {
+  return complain("coterie sim", why, code);
 }
 
 // The flags with a value that shape a drawn run.
@@ -232,8 +232,7 @@ int list_mutants() {
     fmt::print("{:28} {}\n", name, mutant == nullptr ? "" : mutant->mistake);
   }
   if (!all_mutants().empty()) return exit_done;
-  fmt::print(stderr, "coterie sim: this build has no planted bugs: cmake --preset mutants\n");
-  return exit_no;
+  return refuse("this build has no planted bugs: cmake --preset mutants", exit_no);
 }
 
 int merge_shards(Arguments arguments) {
@@ -260,16 +259,12 @@ constexpr size_t scenario_bytes_max = 4u << 20;  // of a scenario in UTF-16 too
 
 int sim_scenario(const SimFlags& flags) {
   const auto text = read_text_file(flags.scenario, scenario_bytes_max);
-  if (!text) {
-    fmt::print(stderr, "coterie sim: {}\n", text.error().message);
-    return text.error().fault == Fault::invalid ? exit_data : exit_no_input;
-  }
+  if (!text)
+    return refuse(text.error().message,
+                  text.error().fault == Fault::invalid ? exit_data : exit_no_input);
   const auto scenario = trial::read_scenario(*text);
-  if (!scenario) {
-    fmt::print(stderr, "coterie sim: {}: {}\n", flags.scenario,
-               checker::printable(scenario.error().message));
-    return exit_data;
-  }
+  if (!scenario)
+    return refuse(flags.scenario + ": " + checker::printable(scenario.error().message), exit_data);
   OneRun one = flags.one;
   one.mutant = flags.mutant;
   one.command = "coterie sim --scenario " + flags.scenario;

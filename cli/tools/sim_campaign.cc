@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <string_view>
 
 #include <fmt/format.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/files.h"
 #include "cli/common/terminal.h"
@@ -129,10 +131,7 @@ int run_many(const trial::CampaignOptions& options, const ManyRuns& what) {
     return what.failures_max == 0 || results.failed.size() < what.failures_max;
   });
   if (said > 0) fmt::print(stderr, "\r{:60}\r", "");
-  if (!ran) {
-    fmt::print(stderr, "coterie sim: {}\n", ran.error().message);
-    return exit_no;
-  }
+  if (!ran) return complain("coterie sim", ran.error().message, exit_no);
   if (!what.results_path.empty() &&
       !write_file("coterie sim", what.results_path, trial::write_results(results)))
     return exit_cannot_create;
@@ -140,26 +139,19 @@ int run_many(const trial::CampaignOptions& options, const ManyRuns& what) {
 }
 
 int merge_results(const std::vector<std::string>& paths, const ManyRuns& what) {
+  const auto refuse_merge = [](std::string_view why, Fault fault = Fault::invalid) {
+    return complain("coterie sim merge", why, fault == Fault::invalid ? exit_data : exit_no_input);
+  };
   std::vector<trial::CampaignResults> parts;
   for (const std::string& path : paths) {
     const auto text = read_text_file(path, results_bytes_max);
-    if (!text) {
-      fmt::print(stderr, "coterie sim merge: {}\n", text.error().message);
-      return text.error().fault == Fault::invalid ? exit_data : exit_no_input;
-    }
+    if (!text) return refuse_merge(text.error().message, text.error().fault);
     auto part = trial::read_results(*text);
-    if (!part) {
-      fmt::print(stderr, "coterie sim merge: {}: {}\n", path,
-                 checker::printable(part.error().message));
-      return exit_data;
-    }
+    if (!part) return refuse_merge(path + ": " + checker::printable(part.error().message));
     parts.push_back(*std::move(part));
   }
   auto all = trial::merge(std::move(parts));
-  if (!all) {
-    fmt::print(stderr, "coterie sim merge: {}\n", checker::printable(all.error().message));
-    return exit_data;
-  }
+  if (!all) return refuse_merge(checker::printable(all.error().message));
   for (const trial::SeedOutcome& failed : all->failed)
     tell_failure(failed, fmt::format("coterie sim --seed {}{}", failed.seed, all->flags));
   return tell(*all, what);

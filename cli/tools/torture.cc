@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <map>
 #include <optional>
 #include <sstream>
@@ -16,6 +17,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "cli/common/complain.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/files.h"
 #include "cli/common/login_flags.h"
@@ -57,10 +59,7 @@ struct TortureFlags {
   }
 };
 
-int refuse(const std::string& why, int code) {
-  fmt::print(stderr, "coterie torture: {}\n", why);
-  return code;
-}
+int refuse(std::string_view why, int code) { return complain(who, why, code); }
 
 // INT, TERM and HUP are not delivered but read from here, so that a run can be ended in order. The
 // threads that are started meanwhile block them too.
@@ -143,6 +142,17 @@ class Narration {
   size_t shown_ = 0;
   std::string lines_;
 };
+
+torture::Run run_narrated(Narration& narration,
+                          const std::function<torture::Run(const torture::Surroundings&)>& work) {
+  Interruptions interruptions;
+  torture::Run run =
+      work({.interrupted_before = [&](Instant until) { return interruptions.before(until); },
+            .note = [&](const std::string& line) { narration.note(line); },
+            .progress = [&](const torture::Progress& now) { narration.progress(now); }});
+  narration.wipe();
+  return run;
+}
 
 bool write_history(const std::string& path, const torture::Run& run) {
   if (!run.lists) {
@@ -311,15 +321,9 @@ int torture_our_own(const TortureFlags& flags, const torture::LoadOptions& load,
   options.program = program;
   options.disk_shim = flags.disk_shim.empty() ? os::find_own_file(shim_name) : flags.disk_shim;
   Narration narration(flags.quiet, load.duration);
-  torture::Run run;
-  {
-    Interruptions interruptions;
-    run = torture::torture_cluster(
-        options, {.interrupted_before = [&](Instant until) { return interruptions.before(until); },
-                  .note = [&](const std::string& line) { narration.note(line); },
-                  .progress = [&](const torture::Progress& now) { narration.progress(now); }});
-    narration.wipe();
-  }
+  torture::Run run = run_narrated(narration, [&](const torture::Surroundings& around) {
+    return torture::torture_cluster(options, around);
+  });
   const std::string again = fmt::format(
       "coterie torture --nodes {} --seconds {} --clients {} --faults {} --seed {}{}", flags.nodes,
       flags.seconds, flags.clients, flags.faults, load.seed, load_flags(flags));
@@ -354,16 +358,9 @@ int torture_another(const TortureFlags& flags, const LoginFlags& login,
     return refuse(prepared.error().message + login_advice(prepared.error()), exit_unavailable);
   Narration narration(flags.quiet, load.duration);
   narration.note(fmt::format("seed {}", load.seed));
-  torture::Run run;
-  {
-    Interruptions interruptions;
-    run = torture::torture_target(
-        *target, load,
-        {.interrupted_before = [&](Instant until) { return interruptions.before(until); },
-         .note = [&](const std::string& line) { narration.note(line); },
-         .progress = [&](const torture::Progress& now) { narration.progress(now); }});
-    narration.wipe();
-  }
+  torture::Run run = run_narrated(narration, [&](const torture::Surroundings& around) {
+    return torture::torture_target(*target, load, around);
+  });
   return conclude(run, flags,
                   fmt::format("coterie torture --target {}{} --seconds {} --clients {} --seed {}{}",
                               client::without_password(flags.target), login.as_typed(),

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/in_context.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/written_number.h"
@@ -33,9 +34,7 @@ Result<uint64_t> size_of_flag(std::string_view flag, const std::string& text, ui
 
 Result<Duration> time_of_flag(std::string_view flag, const std::string& text) {
   if (text == "0") return Duration{};
-  Result<Duration> time = read_duration(text);
-  if (!time) return fail(Fault::invalid, fmt::format("{}: {}", flag, time.error().message));
-  return time;
+  return in_context(flag, read_duration(text));
 }
 
 std::string first_without_name(const std::vector<std::string>& settings) {

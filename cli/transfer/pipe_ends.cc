@@ -25,11 +25,9 @@ using To = PipeFlags::To;
 constexpr std::string_view other_database = "database ";
 
 Result<client::Client> client_of_to_flag(const PipeFlags& given) {
-  const GivenLogin login{
-      "--to-", "", given.to_password_file, given.to_ca_file, given.to_cert_file, given.to_key_file};
-  const auto written = client::parse_redis_urls(given.destination, login.context());
+  const auto written = client::parse_redis_urls(given.destination, given.to_login.context());
   if (!written) return fail(Fault::invalid, "--to: " + written.error().message);
-  COTERIE_TRY(urls, login.apply(*written));
+  COTERIE_TRY(urls, given.to_login.apply(*written));
   return client::Client::create({.urls = std::move(urls)});
 }
 

@@ -122,11 +122,12 @@ void PipeFlags::add_sink_flags() {
   flags_.on("--merge", merge, "replace keys in Coterie that the pipe has not written");
   flags_.text("--to-stream", "KEY", to_stream, "append to this stream instead");
   flags_.choice("--to-type", {"hash", "json"}, to_type, "of the keys that rows become");
-  flags_.text("--to-password-file", "FILE", to_password_file,
+  flags_.text("--to-password-file", "FILE", to_login.password_file,
               "for --to redis://: a file whose first line is the password");
-  flags_.text("--to-cacert", "FILE", to_ca_file, "for --to rediss://: the authorities to trust");
-  flags_.text("--to-cert", "FILE", to_cert_file, "likewise: the certificate to show");
-  flags_.text("--to-key", "FILE", to_key_file, "the private key of that certificate");
+  flags_.text("--to-cacert", "FILE", to_login.ca_file,
+              "for --to rediss://: the authorities to trust");
+  flags_.text("--to-cert", "FILE", to_login.cert_file, "likewise: the certificate to show");
+  flags_.text("--to-key", "FILE", to_login.key_file, "the private key of that certificate");
 }
 
 Result<void> PipeFlags::finish(std::vector<std::string> words) {
@@ -227,7 +228,8 @@ Result<void> PipeFlags::check_combinations() const {
                       "--to redis://..."));
   COTERIE_CHECK(needs({"--to-cacert", "--to-cert", "--to-key"},
                       destination.starts_with("rediss://"), "--to rediss://..."));
-  COTERIE_CHECK(needs({"--to-key"}, to_key_file.empty() || !to_cert_file.empty(), "--to-cert"));
+  COTERIE_CHECK(
+      needs({"--to-key"}, to_login.key_file.empty() || !to_login.cert_file.empty(), "--to-cert"));
   if (int{status} + int{rejected} + int{remove} + int{restart} > 1)
     return pipe_mistake("--status, --rejected, --remove and --restart exclude each other");
   COTERIE_CHECK(needs({"--dry-run"}, restart, "--restart"));

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/common/flags.h"
+#include "cli/common/login_flags.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/transfer/pipe_table_flags.h"
 #include "coterie/base/result.h"
@@ -35,7 +36,7 @@ struct PipeFlags {
   std::vector<std::string> patterns, file_patterns;
   std::string feed, stream;
   std::string destination, table, to_prefix, to_stream, to_type = "hash", format, columns;
-  std::string to_password_file, to_ca_file, to_cert_file, to_key_file;
+  GivenLogin to_login{"--to-"};
   std::string name, key, through, timeout_text = "60s", interval_text, patience_text;
   uint64_t batch = pipe::batch_records_max, feed_mebibytes = 0, part_kibibytes = 4'096;
   bool once = false, restart = false, accept_gaps = false, pass_deletes = false, strict = false;
