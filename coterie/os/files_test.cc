@@ -9,6 +9,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "coterie/base/test_golden.h"
+
 namespace coterie::os {
 namespace {
 
@@ -22,10 +24,7 @@ class Files : public testing::Test {
   }
   ~Files() override { fs::remove_all(folder_); }
 
-  std::string content() const {
-    std::ifstream in(path_);
-    return {std::istreambuf_iterator<char>(in), {}};
-  }
+  std::string content() const { return file_text(path_); }
   ptrdiff_t count() const { return std::distance(fs::directory_iterator(folder_), {}); }
 
   const std::string folder_ = testing::TempDir() + "/files", path_ = folder_ + "/file";

@@ -2,7 +2,6 @@
 
 #include <csignal>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 
 #include <gtest/gtest.h>
@@ -10,13 +9,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "coterie/base/test_golden.h"
+
 namespace coterie::os {
 namespace {
-
-std::string content(const std::string& path) {
-  std::ifstream in(path);
-  return {std::istreambuf_iterator<char>(in), {}};
-}
 
 TEST(Process, IsItselfAndNoOther) {
   const ProcessId self = identify(getpid());
@@ -47,8 +43,7 @@ TEST(Process, ThatEndsBeforeSpawnReturnsKeepsItsNumber) {
 }
 
 TEST(Process, IsStartedSignalledAndAwaited) {
-  const std::string output =
-      (std::filesystem::path(testing::TempDir()) / "process_output").string();
+  const std::string output = testing::TempDir() + "process_output";
   const auto shell =
       spawn({.program = "/bin/sh",
              .arguments = {"sh", "-c", "echo started by $NAME; read nothing; kill -STOP $$"},
@@ -58,7 +53,7 @@ TEST(Process, IsStartedSignalledAndAwaited) {
   // Its standard input is empty, so it stops itself; then it is killed.
   int wait_status = 0;
   ASSERT_EQ(waitpid(static_cast<pid_t>(shell->pid), &wait_status, WUNTRACED), shell->pid);
-  EXPECT_EQ(content(output), "started by a test\n");
+  EXPECT_EQ(file_text(output), "started by a test\n");
   EXPECT_TRUE(is_alive(*shell));
   EXPECT_FALSE(wait_for_end(*shell, milliseconds(1)));
   EXPECT_TRUE(send_signal(*shell, SIGKILL));

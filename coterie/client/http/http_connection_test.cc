@@ -24,27 +24,26 @@ Result<HttpAnswer> parse(std::string_view bytes, size_t size = 1) {
   return fail(Fault::timed_out, "incomplete");
 }
 
-TEST(HttpAnswerParser, ReadsABodyOfToldLengthInAnyPieces) {
-  const std::string bytes = "HTTP/1.1 200 OK\r\nDate: now\r\ncontent-length:  5\r\n\r\nhello";
+void expect_hello_in_any_pieces(const std::string& bytes, int status) {
   for (size_t size = 1; size <= bytes.size(); ++size) {
     const Result<HttpAnswer> answer = parse(bytes, size);
     ASSERT_TRUE(answer) << size << answer.error().message;
-    EXPECT_EQ(answer->status, 200);
+    EXPECT_EQ(answer->status, status);
     EXPECT_EQ(answer->body, "hello");
   }
+}
+
+TEST(HttpAnswerParser, ReadsABodyOfToldLengthInAnyPieces) {
+  const std::string bytes = "HTTP/1.1 200 OK\r\nDate: now\r\ncontent-length:  5\r\n\r\nhello";
+  expect_hello_in_any_pieces(bytes, 200);
   EXPECT_EQ(parse(bytes.substr(0, bytes.size() - 1)).error().fault, Fault::timed_out);
 }
 
 TEST(HttpAnswerParser, ReadsChunks) {
-  const std::string bytes =
+  expect_hello_in_any_pieces(
       "HTTP/1.1 503 Unavailable\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nhel\r\n2;x=y\r\nlo\r\n"
-      "0\r\n\r\n";
-  for (size_t size = 1; size <= bytes.size(); ++size) {
-    const Result<HttpAnswer> answer = parse(bytes, size);
-    ASSERT_TRUE(answer) << size << answer.error().message;
-    EXPECT_EQ(answer->status, 503);
-    EXPECT_EQ(answer->body, "hello");
-  }
+      "0\r\n\r\n",
+      503);
 }
 
 TEST(HttpAnswerParser, RefusesWhatIsNoAnswerOrHasNoBound) {
@@ -75,15 +74,12 @@ HttpRequest post(std::string_view path, std::string_view body) {
 class HttpConnectionTest : public testing::Test {
  protected:
   void serve(std::function<void(const os::TestSocket&)> work) {
-    server_ = std::thread([this, work = std::move(work)] { work(listener_.accept()); });
-  }
-  ~HttpConnectionTest() override {
-    if (server_.joinable()) server_.join();
+    server_ = std::jthread([this, work = std::move(work)] { work(listener_.accept()); });
   }
 
   os::TestSocket listener_ = os::TestSocket::listen();
   const RedisUrl url_{.port = listener_.port(), .password = {}};
-  std::thread server_;
+  std::jthread server_;
 };
 
 TEST_F(HttpConnectionTest, PostsOneAfterTheOther) {

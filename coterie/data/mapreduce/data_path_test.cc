@@ -7,6 +7,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/base/test_golden.h"
+#include "coterie/base/text/escaping.h"
 #include "coterie/data/mapreduce/fingerprint.h"
 #include "coterie/data/mapreduce/reporter.h"
 #include "coterie/data/mapreduce/sorter.h"
@@ -150,11 +151,8 @@ TEST_F(MapReduceData, TheFormatsAreThoseOfTheirPage) {
   std::string page = file_text(source_path("docs/formats/mapreduce.md"));
   std::erase_if(page, [](char c) { return c == ' ' || c == '\n'; });
   for (const std::string& bytes :
-       {file_text(sorted_run("tea\t1\nten\t1\ntea\t1\n", 1)), seal(Pulse{7, "busy"})}) {
-    std::string hex;
-    for (const char byte : bytes) hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-    EXPECT_NE(page.find(hex), page.npos) << hex;
-  }
+       {file_text(sorted_run("tea\t1\nten\t1\ntea\t1\n", 1)), seal(Pulse{7, "busy"})})
+    EXPECT_TRUE(page.contains(in_hex(bytes))) << in_hex(bytes);
   EXPECT_EQ(partition_of("tea", 1'000), 440u);
 }
 

@@ -3,11 +3,10 @@
 #pragma once
 
 #include <filesystem>
-#include <fstream>
-#include <sstream>
 
 #include <gtest/gtest.h>
 
+#include "coterie/base/test_golden.h"
 #include "coterie/data/pipe/fakes_for_test.h"
 #include "coterie/data/pipe/folder_sink.h"
 
@@ -123,9 +122,7 @@ inline std::map<std::string, std::string> parts_in(const std::string& folder) {
   std::error_code missing;
   for (const auto& entry : std::filesystem::recursive_directory_iterator(folder, missing)) {
     if (!entry.path().filename().string().starts_with("part-")) continue;
-    std::ostringstream text;
-    text << std::ifstream(entry.path()).rdbuf();
-    parts[entry.path().string().substr(folder.size() + 1)] = text.str();
+    parts[entry.path().string().substr(folder.size() + 1)] = file_text(entry.path());
   }
   return parts;
 }

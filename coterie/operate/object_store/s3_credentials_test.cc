@@ -34,9 +34,7 @@ class Credentials : public ::testing::Test {
                  : fmt::format("{}: {}", fault_name(found.error().fault), found.error().message);
   }
   std::string first() { return shown(new_cache().current(noon)); }
-  static bool has(const std::string& text, std::string_view part) {
-    return text.find(part) != text.npos;
-  }
+  static bool has(const std::string& text, std::string_view part) { return text.contains(part); }
 
   Result<HttpResponse> answer(const HttpRequest& request) {
     asked.push_back(fmt::format("{} {} {} {}", request.method, request.url, request.body,

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "coterie/base/test_golden.h"
 #include "coterie/server/audit/audit_log.h"
 #include "coterie/server/audit/chain.h"
 #include "coterie/server/audit/chained_file.h"
@@ -88,11 +89,6 @@ class AuditFile : public ::testing::Test {
   }
   ~AuditFile() override { std::filesystem::remove_all(folder_); }
 
-  static std::string text_of(const std::string& path) {
-    std::ostringstream text;
-    text << std::ifstream(path).rdbuf();
-    return text.str();
-  }
   static Result<void> append(ChainedFile& file, const std::string& user) {
     std::deque<std::string> lines{line_of(user)};
     return file.append(lines);
@@ -110,21 +106,21 @@ TEST_F(AuditFile, ContinuesItsChainBehindALineThatACrashHasTorn) {
   auto file = ChainedFile::open(path_);
   EXPECT_EQ(ChainedFile::open(path_).error().fault, Fault::refused);
   ASSERT_TRUE(append(*file, "b"));
-  EXPECT_EQ(verify_text(text_of(path_))->lines, 2u);
-  EXPECT_THAT(text_of(path_), Not(HasSubstr("torn")));
+  EXPECT_EQ(verify_text(file_text(path_))->lines, 2u);
+  EXPECT_THAT(file_text(path_), Not(HasSubstr("torn")));
 }
 
 TEST_F(AuditFile, KeepsWhatAnotherProgramHasWritten) {
   std::ofstream(path_) << "notes";
   auto file = ChainedFile::open(path_);
   ASSERT_TRUE(append(*file, "a"));
-  EXPECT_THAT(text_of(path_), ::testing::StartsWith("notes\n{"));
+  EXPECT_THAT(file_text(path_), ::testing::StartsWith("notes\n{"));
 }
 
 TEST_F(AuditFile, LeavesNoHalfLineOnAFullDisk) {
   auto file = ChainedFile::open(path_);
   ASSERT_TRUE(append(*file, "a"));
-  const std::string before = text_of(path_);
+  const std::string before = file_text(path_);
   rlimit usual{};
   ::getrlimit(RLIMIT_FSIZE, &usual);
   const rlimit small{before.size() + 10, usual.rlim_max};
@@ -135,9 +131,9 @@ TEST_F(AuditFile, LeavesNoHalfLineOnAFullDisk) {
   ::setrlimit(RLIMIT_FSIZE, &usual);
   std::signal(SIGXFSZ, handler);
   EXPECT_FALSE(refused);
-  EXPECT_EQ(text_of(path_), before);
+  EXPECT_EQ(file_text(path_), before);
   ASSERT_TRUE(file->append(lines));
-  EXPECT_EQ(verify_text(text_of(path_))->lines, 2u);
+  EXPECT_EQ(verify_text(file_text(path_))->lines, 2u);
 }
 
 TEST_F(AuditFile, KeepsRoomForChangesOfUsers) {
@@ -146,7 +142,7 @@ TEST_F(AuditFile, KeepsRoomForChangesOfUsers) {
   log->write_reserved({.event = "command", .user = "admin"}, {});
   EXPECT_EQ(log->lost(), 1u);
   log.reset();
-  EXPECT_THAT(text_of(path_), HasSubstr(R"("user":"admin")"));
+  EXPECT_THAT(file_text(path_), HasSubstr(R"("user":"admin")"));
 }
 
 TEST_F(AuditFile, CountsFrequentRecordsWithoutRoomAndSaysHowManyOthersAreLost) {

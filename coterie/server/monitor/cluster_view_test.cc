@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/reply.h"
+#include "coterie/base/text/escaping.h"
 
 namespace coterie::monitor {
 namespace {
@@ -199,11 +200,8 @@ TEST_F(Gathering, AnUnsoundReportIsRefused) {
 // The example of docs/formats/readings.md.
 TEST(ReportFormat, AQuestionKeepsItsBytes) {
   const std::vector<std::string> words = encode_request({{{NodeId(2), {3}, {4}, 5}}, true});
-  std::string hex;
-  for (const char byte : words[1])
-    hex += {"0123456789abcdef"[byte >> 4], "0123456789abcdef"[byte & 15]};
   EXPECT_EQ(words[0], "readings");
-  EXPECT_EQ(hex,
+  EXPECT_EQ(in_hex(words[1]),
             "29000000"
             "01000000"
             "20000000"

@@ -56,6 +56,11 @@ class EchoStream final : public ByteStream {
   void on_sent() override { ++sent; }
   void on_disconnect() override { ++record->disconnects; }
 
+  void say(std::string_view bytes) {
+    out.push_back(Payload::copy_of(bytes));
+    host.touch();
+  }
+
   StreamHost& host;
   std::shared_ptr<Record> record;
   std::vector<Payload> out;
@@ -94,12 +99,24 @@ class ClientListenerTest : public testing::Test {
   bool until(const std::function<bool()>& condition) {
     return world::run_until({world_.get()}, condition);
   }
-  // A client that the listener knows of, and its stream in newest_.
+  // A client that the listener knows of, and its stream in newest_. The first one starts the listener.
   std::unique_ptr<PlainSocket> connect() {
+    if (!listener_) listen();
     const size_t before = records_.size();
     auto socket = std::make_unique<PlainSocket>(listener_->port());
     until([&] { return records_.size() == before + 1; });
     return socket;
+  }
+
+  // So many clients. streams_ then has their streams and no others.
+  std::vector<std::unique_ptr<PlainSocket>> connect(size_t count) {
+    std::vector<std::unique_ptr<PlainSocket>> clients(count);
+    streams_.clear();
+    for (auto& client : clients) {
+      client = connect();
+      streams_.push_back(newest_);
+    }
+    return clients;
   }
 
   world::ScratchDir scratch_;
@@ -109,12 +126,12 @@ class ClientListenerTest : public testing::Test {
   std::vector<std::string> remotes_;
   std::vector<std::shared_ptr<EchoStream::Record>> records_;
   EchoStream* newest_ = nullptr;
+  std::vector<EchoStream*> streams_;
   std::function<void(EchoStream&)> on_new_;
   std::unique_ptr<ClientListener> listener_;
 };
 
 TEST_F(ClientListenerTest, BytesGoInAndOut) {
-  listen();
   const auto client = connect();
   EXPECT_THAT(remotes_.front(), StartsWith("127.0.0.1:"));
   client->send("PING\r\n");
@@ -132,15 +149,13 @@ TEST_F(ClientListenerTest, BytesGoInAndOut) {
 }
 
 TEST_F(ClientListenerTest, OutputOfATurnIsSentAfterTheProcessesEnd) {
-  listen();
   const auto client = connect();
   newest_->echo = false;
   process_.events.clear();
   client->send("x");
   until([&] { return !records_[0]->input.empty(); });
   process_.in_turn = [&] {
-    for (const char* reply : {"a", "b", "c"}) newest_->out.push_back(Payload::copy_of(reply));
-    newest_->host.touch();
+    for (const char* reply : {"a", "b", "c"}) newest_->say(reply);
     newest_->host.touch();
   };
   world_->want_turn();
@@ -150,7 +165,6 @@ TEST_F(ClientListenerTest, OutputOfATurnIsSentAfterTheProcessesEnd) {
 
 TEST_F(ClientListenerTest, AConnectionIsReadOnceATurnAndWithinABound) {
   limits_.read_bytes_max = 16u << 10;
-  listen();
   const auto client = connect();
   newest_->echo = false;
   client->send(std::string(100'000, 'x'));
@@ -165,7 +179,6 @@ TEST_F(ClientListenerTest, AConnectionIsReadOnceATurnAndWithinABound) {
 }
 
 TEST_F(ClientListenerTest, AStreamThatHasEnoughIsNotRead) {
-  listen();
   const auto client = connect();
   newest_->wants = false;
   newest_->host.touch();
@@ -181,7 +194,6 @@ TEST_F(ClientListenerTest, AStreamThatHasEnoughIsNotRead) {
 
 // As every library's pipeline does.
 TEST_F(ClientListenerTest, AClientThatWritesAllBeforeItReadsIsRead) {
-  listen();
   const auto client = connect();
   std::string all;
   for (int i = 0; all.size() < 20u << 20; ++i) all += std::to_string(i) + "\n";
@@ -199,10 +211,8 @@ TEST_F(ClientListenerTest, AClientThatWritesAllBeforeItReadsIsRead) {
 
 TEST_F(ClientListenerTest, AStreamThatIsCutOffIsClosedAtOnce) {
   limits_.linger = seconds(60);
-  listen();
   const auto client = connect();
-  newest_->out.push_back(Payload::copy_of(std::string(16u << 20, 'r')));
-  newest_->host.touch();
+  newest_->say(std::string(16u << 20, 'r'));
   until([&] { return newest_->host.unsent_bytes() > 0; });
   newest_->dropped = true;
   newest_->host.touch();
@@ -215,7 +225,6 @@ TEST_F(ClientListenerTest, AStreamThatIsCutOffIsClosedAtOnce) {
 TEST_F(ClientListenerTest, ASearchDoesNotLingerWhenItsClientHasLeft) {
   limits_.linger = seconds(600);
   limits_.search_linger = milliseconds(10);
-  listen();
   auto client = connect();
   newest_->searches = true;
   newest_->end_with_input = false;
@@ -227,10 +236,8 @@ TEST_F(ClientListenerTest, ASearchDoesNotLingerWhenItsClientHasLeft) {
 // It has said that it sends no more, and reads for longer than a stream may linger.
 TEST_F(ClientListenerTest, ASlowReaderHasItsTimeToTheEnd) {
   limits_.linger = milliseconds(500);  // more than a busy machine holds this process up
-  listen();
   const auto client = connect();
-  newest_->out.push_back(Payload::copy_of(std::string(30u << 20, 'r')));
-  newest_->host.touch();
+  newest_->say(std::string(30u << 20, 'r'));
   client->end_sending();
   until([&] { return records_[0]->ends_of_input == 1; });
   const Instant begin = world_->now().monotonic;
@@ -250,7 +257,6 @@ TEST_F(ClientListenerTest, ASlowReaderHasItsTimeToTheEnd) {
 
 TEST_F(ClientListenerTest, OneTooManyIsToldSo) {
   limits_.clients_max = 2;
-  listen();
   const auto one = connect();
   auto two = connect();
   PlainSocket third(listener_->port());
@@ -269,7 +275,6 @@ TEST_F(ClientListenerTest, OneTooManyIsToldSo) {
 
 TEST_F(ClientListenerTest, HalfClosedClientsGetTheirReplies) {
   limits_.linger = seconds(60);
-  listen();
   const auto client = connect();
   newest_->end_with_input = false;
   client->send("PING\r\n");
@@ -288,7 +293,6 @@ TEST_F(ClientListenerTest, HalfClosedClientsGetTheirReplies) {
 }
 
 TEST_F(ClientListenerTest, AStreamThatDoesNotEndIsEnded) {
-  listen();
   const auto client = connect();
   newest_->end_with_input = false;
   client->end_sending();
@@ -298,7 +302,6 @@ TEST_F(ClientListenerTest, AStreamThatDoesNotEndIsEnded) {
 
 TEST_F(ClientListenerTest, LastWordsArriveThoughTheClientStillTalks) {
   limits_.drain = seconds(60);
-  listen();
   const auto client = connect();
   client->send("QUIT");
   until([&] { return records_[0]->destroyed; });
@@ -311,7 +314,6 @@ TEST_F(ClientListenerTest, LastWordsArriveThoughTheClientStillTalks) {
 
 TEST_F(ClientListenerTest, NothingIsHandedToAClosedStream) {
   limits_.linger = seconds(60);
-  listen();
   const auto client = connect();
   newest_->echo = false;
   newest_->out.push_back(Payload::copy_of(std::string(16u << 20, 'r')));
@@ -329,7 +331,6 @@ TEST_F(ClientListenerTest, AStreamMayBeClosedFromTheStart) {
     stream.out.push_back(Payload::copy_of("-DENIED\r\n"));
     stream.ended = true;
   };
-  listen();
   const auto client = connect();
   client->send("PING\r\n");
   until([&] { return client->ended(); });
@@ -337,11 +338,9 @@ TEST_F(ClientListenerTest, AStreamMayBeClosedFromTheStart) {
 }
 
 TEST_F(ClientListenerTest, AResetConnectionIsNoticed) {
-  listen();
   auto client = connect();
   newest_->echo = false;
-  newest_->out.push_back(Payload::copy_of(std::string(1000, 'r')));
-  newest_->host.touch();
+  newest_->say(std::string(1000, 'r'));
   for (int i = 0; i < 3; ++i) world_->turn(milliseconds(1));
   client.reset();  // with unread bytes: the kernel resets
   until([&] { return records_[0]->destroyed; });
@@ -350,9 +349,7 @@ TEST_F(ClientListenerTest, AResetConnectionIsNoticed) {
 
 TEST_F(ClientListenerTest, HandingOverIsSlicedAndNobodyIsForgotten) {
   limits_.hand_over_time_max = nanoseconds(0);  // one connection a turn
-  listen();
-  std::vector<std::unique_ptr<PlainSocket>> clients;
-  for (int i = 0; i < 20; ++i) clients.push_back(connect());
+  const auto clients = connect(20);
   for (size_t round = 1; round <= 3; ++round) {
     for (const auto& client : clients) client->send("x");
     const Instant start = world_->now().monotonic;
@@ -366,14 +363,10 @@ TEST_F(ClientListenerTest, HandingOverIsSlicedAndNobodyIsForgotten) {
 
 TEST_F(ClientListenerTest, BytesThatWaitToBeHandedOverOutlastOutput) {
   limits_.hand_over_time_max = nanoseconds(0);  // one connection a turn
-  std::vector<EchoStream*> streams;
-  on_new_ = [&](EchoStream& stream) { streams.push_back(&stream); };
-  listen();
-  std::vector<std::unique_ptr<PlainSocket>> clients;
-  for (int i = 0; i < 5; ++i) clients.push_back(connect());
+  const auto clients = connect(5);
   for (const auto& client : clients) client->send("x");
   EXPECT_TRUE(until([&] {
-    for (EchoStream* stream : streams) stream->host.touch();
+    for (EchoStream* stream : streams_) stream->host.touch();
     return std::ranges::all_of(records_, [](const auto& record) { return record->input == "x"; });
   }));
 }
@@ -381,14 +374,9 @@ TEST_F(ClientListenerTest, BytesThatWaitToBeHandedOverOutlastOutput) {
 TEST_F(ClientListenerTest, LargeOutputsShareWhatATurnSends) {
   limits_.send_bytes_each = 100;
   limits_.send_bytes_shared = 600;
-  std::vector<EchoStream*> streams;
-  on_new_ = [&](EchoStream& stream) { streams.push_back(&stream); };
-  listen();
-  std::vector<std::unique_ptr<PlainSocket>> clients(10);
-  for (auto& client : clients) client = connect();
-  for (size_t large = 1; large <= streams.size(); ++large) {
-    streams[large - 1]->out.push_back(Payload::copy_of(std::string(5000, 'r')));
-    streams[large - 1]->host.touch();
+  const auto clients = connect(10);
+  for (size_t large = 1; large <= streams_.size(); ++large) {
+    streams_[large - 1]->say(std::string(5000, 'r'));
     const uint64_t before = listener_->counts().bytes_out;
     world_->turn(milliseconds(0));
     EXPECT_EQ(listener_->counts().bytes_out - before, std::max<size_t>(600, large * 100));
@@ -398,17 +386,14 @@ TEST_F(ClientListenerTest, LargeOutputsShareWhatATurnSends) {
 
 TEST_F(ClientListenerTest, AClientThatIsFarBehindGetsMoreThanItsShare) {
   limits_.send_bytes_each = limits_.send_bytes_shared = 100;
-  listen();
   const auto client = connect();
-  newest_->out.push_back(Payload::copy_of(std::string(3u << 20, 'r')));
-  newest_->host.touch();
+  newest_->say(std::string(3u << 20, 'r'));
   world_->turn(milliseconds(0));
   EXPECT_GT(listener_->counts().bytes_out, 4096u);
 }
 
 TEST_F(ClientListenerTest, InputThatIsNotWantedDoesNotKeepTheLoopBusy) {
   on_new_ = [](EchoStream& stream) { stream.wants = false; };
-  listen();
   const auto client = connect();
   const uint64_t before = world_->statistics().handlers;
   client->send("x");
@@ -423,16 +408,13 @@ TEST_F(ClientListenerTest, WithAndWithoutBatchesEveryClientGetsItsOwnBytes) {
   for (const int variant : {0, 1, 2, 3}) {
     limits_.hand_over_time_max = variant % 2 == 0 ? nanoseconds(0) : seconds(10);
     limits_.io_uring = variant < 2;
-    std::vector<EchoStream*> streams;
-    on_new_ = [&](EchoStream& stream) { streams.push_back(&stream); };
     listen();
-    std::vector<std::unique_ptr<PlainSocket>> clients(120);
-    for (auto& client : clients) client = connect();
+    const auto clients = connect(120);
     for (size_t i = 0; i < clients.size(); ++i) clients[i]->send(text_of(i));
     world_->turn(milliseconds(0));
     for (size_t i = 0; i < clients.size(); i += 7) {
-      streams[i]->dropped = true;
-      streams[i]->host.touch();
+      streams_[i]->dropped = true;
+      streams_[i]->host.touch();
     }
     for (size_t i = 0; i < clients.size(); ++i) {
       ASSERT_TRUE(until(
@@ -443,24 +425,19 @@ TEST_F(ClientListenerTest, WithAndWithoutBatchesEveryClientGetsItsOwnBytes) {
 
 TEST_F(ClientListenerTest, ABatchSendsTheRestOfALongReply) {
   limits_.send_bytes_each = limits_.send_bytes_shared = 10;
-  listen();
   const auto client = connect();
-  for (const char* part : {"abc", "defghijklm", "nop"})
-    newest_->out.push_back(Payload::copy_of(part));
-  newest_->host.touch();
+  for (const char* part : {"abc", "defghijklm", "nop"}) newest_->say(part);
   until([&] { return client->received().size() >= 16; });
   EXPECT_EQ(client->received(), "abcdefghijklmnop");
 }
 
 TEST_F(ClientListenerTest, TheEndTellsEveryStream) {
-  listen();
   const auto one = connect();
   const auto two = connect();
   one->send("QUIT");
   until([&] { return records_[0]->destroyed; });  // draining
   listener_->stop_accepting();
-  newest_->out.push_back(Payload::copy_of("bye"));
-  newest_->host.touch();
+  newest_->say("bye");
   EXPECT_FALSE(listener_->all_sent());
   until([&] { return listener_->all_sent(); });
   listener_.reset();
