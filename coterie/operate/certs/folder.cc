@@ -92,8 +92,6 @@ Result<std::unique_ptr<Folder>> Folder::open(const Path& top, IfMissing if_missi
   return std::unique_ptr<Folder>(new Folder(top, lock, now, lifetime));
 }
 
-Folder::~Folder() { ::close(lock_); }
-
 Validity Folder::valid_for(Duration lifetime) const {
   return {{now_.ms - backdating.ms()}, {now_.ms + lifetime.ms()}};
 }
@@ -170,16 +168,17 @@ Result<void> Folder::outlast_certificates(Issuer& issuer) {
     if (belongs_to(issuer.authority.key, one)) one = extended;
   }
   issuer.authority.certificate = extended;
-  const Path path = certificate_file(top_, issuer.stem);
+  return write_trusted(issuer, top_);
+}
+
+Result<void> Folder::write_trusted(const Issuer& issuer, const Path& folder) {
+  const Path path = certificate_file(folder, issuer.stem);
   return note(path, write_certificates(path, issuer.trusted));
 }
 
 Result<void> Folder::distribute(const Issuer& issuer) {
   COTERIE_TRY(holders, holders_of(issuer.stem));
-  for (const Holder& holder : holders) {
-    const Path path = certificate_file(holder.folder, issuer.stem);
-    COTERIE_CHECK(note(path, write_certificates(path, issuer.trusted)));
-  }
+  for (const Holder& holder : holders) COTERIE_CHECK(write_trusted(issuer, holder.folder));
   return {};
 }
 
@@ -265,8 +264,7 @@ Result<void> Folder::add_successor(Issuer& issuer) {
   COTERIE_TRY(successor, make_authority(authority_name(issuer.stem), key,
                                         valid_for(days(authority_lifetime_days))));
   issuer.trusted.push_back(successor);
-  const Path path = certificate_file(top_, issuer.stem);
-  return note(path, write_certificates(path, issuer.trusted));
+  return write_trusted(issuer, top_);
 }
 
 Result<void> Folder::reissue_all(Issuer& issuer) {
@@ -307,8 +305,7 @@ Result<void> Folder::retire_others(Issuer& issuer) {
       return too_early(certificate_file(holder.folder, holder.stem), "is from the old authority");
   }
   issuer.trusted = {issuer.authority.certificate};
-  const Path path = certificate_file(top_, issuer.stem);
-  return note(path, write_certificates(path, issuer.trusted));
+  return write_trusted(issuer, top_);
 }
 
 Result<void> Folder::rotate(std::string_view authority, RotationStep step) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "coterie/operate/certs/pem_files.h"
+#include "coterie/os/descriptor.h"
 
 namespace coterie::certs {
 
@@ -45,9 +46,6 @@ class Folder {
   // valid from an hour before `now`, for the sake of slow clocks, until `lifetime` after it.
   static Result<std::unique_ptr<Folder>> open(const Path& top, IfMissing if_missing, WallTime now,
                                               Duration lifetime = days(lifetime_days_usual));
-  ~Folder();
-  Folder(const Folder&) = delete;
-  Folder& operator=(const Folder&) = delete;
 
   // Makes the authorities if the folder has none, and the certificates that are missing or lack a
   // host. Hosts that a certificate names already are kept.
@@ -84,6 +82,7 @@ class Folder {
   Result<Issuer> load(std::string_view authority) const;
   Result<Issuer> load_or_create(std::string_view authority);
   Result<void> outlast_certificates(Issuer& issuer);
+  Result<void> write_trusted(const Issuer& issuer, const Path& folder);
   Result<void> distribute(const Issuer& issuer);
   Result<void> ensure(Issuer& issuer, const Holder& holder, Subject subject);
   Result<void> issue_to(Issuer& issuer, const Holder& holder, const Subject& subject, Keys keys);
@@ -93,7 +92,7 @@ class Folder {
   Result<void> note(const Path& path, Result<bool> changed);
 
   Path top_;
-  int lock_;
+  os::Descriptor lock_;
   WallTime now_;
   Duration lifetime_;
   std::vector<Path> written_;

@@ -70,10 +70,7 @@ void list_file(const Path& top, const Path& path, WallTime now, Duration horizon
 
 Result<std::vector<Listed>> list_certificates(const Path& top, WallTime now, Duration horizon) {
   std::vector<Path> paths = entries_of(top);
-  for (const Path& entry : entries_of(top)) {
-    const std::vector<Path> below = entries_of(entry);
-    paths.insert(paths.end(), below.begin(), below.end());
-  }
+  for (const Path& entry : entries_of(top)) paths.append_range(entries_of(entry));
   std::vector<Listed> all;
   for (const Path& path : paths) {
     if (path.extension() == ".crt") list_file(top, path, now, horizon, all);

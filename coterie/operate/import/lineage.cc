@@ -41,10 +41,7 @@ Result<std::vector<std::string>> sample_of_target(Target& target, uint64_t db) {
 
 }  // namespace
 
-void Lineage::remember(const Source& source) {
-  const std::vector<std::string> ids = ids_of(source);
-  ids_.insert(ids.begin(), ids.end());
-}
+void Lineage::remember(const Source& source) { ids_.insert_range(ids_of(source)); }
 
 void Lineage::remember_position(const std::string& position) {
   std::istringstream words(position);

@@ -1,6 +1,7 @@
 // The import of a running server (import.h). Each attempt begins from what the target has stored, so a
 // broken connection is handled in the same way as a restart of this program.
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <sstream>
 #include <utility>
@@ -283,9 +284,7 @@ Result<bool> ServerImport::write_copies() {
 }
 
 void ServerImport::begin_replays() {
-  const Replay::Sink sink = [this](uint64_t db, Words words, bool joined) {
-    return target_.add(db, words, joined);
-  };
+  const Replay::Sink sink = std::bind_front(&Target::add, &target_);
   if (options_.existing != Options::Existing::merge) target_.spare_others();
   replays_.reserve(replications_.size());
   for (size_t i = 0; i < replications_.size(); ++i) {

@@ -33,20 +33,18 @@ std::unexpected<Error> spool_failure(const std::string& directory, int64_t code)
 }  // namespace
 
 Result<MappedFile> MappedFile::open(const std::string& path) {
-  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (descriptor < 0) {
+  const os::Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  if (!file.is_open()) {
     const std::string reason = system_reason(errno);
     return fail(Fault::not_found, fmt::format("cannot read {}: {}", readable(path), reason));
   }
   struct stat facts {};
-  Result<MappedFile> file =
-      fail(Fault::invalid, fmt::format("{} is not a regular file: name the file itself. It is read "
-                                       "twice, so it cannot come through a pipe",
-                                       readable(path)));
-  if (fstat(descriptor, &facts) == 0 && S_ISREG(facts.st_mode))
-    file = of_descriptor(descriptor, static_cast<uint64_t>(facts.st_size));
-  ::close(descriptor);
-  return file;
+  if (fstat(file.fd(), &facts) == 0 && S_ISREG(facts.st_mode))
+    return of_descriptor(file.fd(), static_cast<uint64_t>(facts.st_size));
+  return fail(Fault::invalid,
+              fmt::format("{} is not a regular file: name the file itself. It is read "
+                          "twice, so it cannot come through a pipe",
+                          readable(path)));
 }
 
 Result<MappedFile> MappedFile::of_descriptor(int descriptor, uint64_t size) {
@@ -76,17 +74,15 @@ Result<std::unique_ptr<SpoolFile>> SpoolFile::create(const std::string& director
   return std::unique_ptr<SpoolFile>(new SpoolFile(descriptor, directory));
 }
 
-SpoolFile::~SpoolFile() { ::close(descriptor_); }
-
 Result<void> SpoolFile::append(std::string_view bytes) {
-  if (const int error = os::write_all(descriptor_, bytes)) return spool_failure(directory_, error);
+  if (const int error = os::write_all(file_.fd(), bytes)) return spool_failure(directory_, error);
   size_ += bytes.size();
   return {};
 }
 
 Result<std::string_view> SpoolFile::read(uint64_t offset, std::span<char> buffer) const {
   const ssize_t count = system_call([&] {
-    return ::pread(descriptor_, buffer.data(), buffer.size(), static_cast<off_t>(offset));
+    return ::pread(file_.fd(), buffer.data(), buffer.size(), static_cast<off_t>(offset));
   });
   if (count <= 0) return spool_failure(directory_, count == 0 ? EIO : -count);
   return std::string_view(buffer.data(), static_cast<size_t>(count));

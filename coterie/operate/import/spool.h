@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "coterie/base/result.h"
+#include "coterie/os/descriptor.h"
 
 namespace coterie::importer {
 
@@ -32,21 +33,18 @@ class MappedFile {
 class SpoolFile {
  public:
   static Result<std::unique_ptr<SpoolFile>> create(const std::string& directory);
-  ~SpoolFile();
-  SpoolFile(const SpoolFile&) = delete;
-  SpoolFile& operator=(const SpoolFile&) = delete;
 
   Result<void> append(std::string_view bytes);
   // At least one byte. REQUIRES: offset < size()
   Result<std::string_view> read(uint64_t offset, std::span<char> buffer) const;
   uint64_t size() const { return size_; }
-  Result<MappedFile> map() const { return MappedFile::of_descriptor(descriptor_, size_); }
+  Result<MappedFile> map() const { return MappedFile::of_descriptor(file_.fd(), size_); }
 
  private:
   SpoolFile(int descriptor, std::string directory)
-      : descriptor_(descriptor), directory_(std::move(directory)) {}
+      : file_(descriptor), directory_(std::move(directory)) {}
 
-  int descriptor_;
+  os::Descriptor file_;
   std::string directory_;
   uint64_t size_ = 0;
 };
