@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <map>
 #include <set>
-#include <sstream>
 
 #include <fmt/format.h>
 
@@ -35,13 +34,6 @@ constexpr std::array<Status, 5> statuses{{
      "The subject is something to use, but it exists only as a simulation or a toy example."},
     {"missing", "Nothing covers the subject itself, though a related feature may be listed."},
 }};
-
-std::vector<std::string> split(const std::string& line, char by) {
-  std::vector<std::string> parts;
-  std::istringstream in(line);
-  for (std::string part; std::getline(in, part, by);) parts.push_back(part);
-  return parts;
-}
 
 // What can be referred to.
 struct Targets {
@@ -127,8 +119,7 @@ bool is_product(std::string_view reference) {
 
 // Why the row cannot have its status; empty: it can.
 std::string_view status_fault(const Row& row) {
-  if (std::none_of(statuses.begin(), statuses.end(),
-                   [&](const Status& one) { return one.name == row.status; }))
+  if (!std::ranges::contains(statuses, row.status, &Status::name))
     return "has no status: write usable, through another engine, lesson, model only or missing";
   if (row.where.empty() && row.status != "missing") return "is covered nowhere, so it is missing";
   const bool usable = row.status == "usable" || row.status == "through another engine";

@@ -1,5 +1,6 @@
 // Names that may not stand in certain modules. See rules.h.
 #include <algorithm>
+#include <ranges>
 
 #include <fmt/format.h>
 
@@ -123,11 +124,8 @@ const Rule rules[] = {
 // The length of the longest of `modules` (separated by spaces) that `path` lies in; 0: in none.
 size_t depth_in(std::string_view path, std::string_view modules) {
   size_t longest = 0;
-  for (size_t start = 0; start < modules.size();) {
-    const size_t end = std::min(modules.find(' ', start), modules.size());
-    const std::string_view module = modules.substr(start, end - start);
-    if (path.starts_with(module)) longest = std::max(longest, module.size());
-    start = end + 1;
+  for (const auto module : std::views::split(modules, ' ')) {
+    if (path.starts_with(std::string_view(module))) longest = std::max(longest, module.size());
   }
   return longest;
 }

@@ -17,16 +17,11 @@ std::vector<std::string> names_of(std::string_view row) {
   if (end == std::string_view::npos || end == 0) return {};
   const size_t begin = row.rfind('|', end - 1);
   if (begin == std::string_view::npos) return {};
-  std::string_view column = row.substr(begin + 1, end - begin - 1);
+  // The bar is kept, so that a part follows the last backquote.
+  const std::vector<std::string> parts = split(row.substr(begin + 1, end - begin), '`');
   std::vector<std::string> names;
-  while (true) {
-    const size_t open = column.find('`');
-    if (open == std::string_view::npos) return names;
-    const size_t close = column.find('`', open + 1);
-    if (close == std::string_view::npos) return names;
-    names.emplace_back(column.substr(open + 1, close - open - 1));
-    column.remove_prefix(close + 1);
-  }
+  for (size_t i = 1; i + 1 < parts.size(); i += 2) names.push_back(parts[i]);
+  return names;
 }
 
 // Suite.Name of TEST(Suite, Name) and its kin, of each line and the one after it.

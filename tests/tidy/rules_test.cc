@@ -24,6 +24,12 @@ std::vector<std::string> texts(const std::vector<Finding>& findings) {
   return result;
 }
 
+// How many findings a check has in a project of one file.
+size_t found_by(std::vector<Finding> (*check)(const Tree&), std::string path,
+                std::string_view text) {
+  return check({make_file(std::move(path), text)}).size();
+}
+
 Layers small_project() {
   return parse_layers(
              "# who may enter which\nbase <-\nworld <- base  # the contract\nworld/sim <- base "
@@ -71,26 +77,26 @@ TEST(FeatureLevels, AreNotComparedWithNumbers) {
         "5 <= x.state().feature_level", "x.feature_level() >\n    4", "level_of_next_write() > 1",
         "level < first_level_of(Feature::exact_search)",
         "constexpr uint16_t feature_level_of_json = 8;"}) {
-    EXPECT_EQ(check_feature_levels({make_file("coterie/a.cc", code)}).size(), 1u) << code;
-    EXPECT_TRUE(check_feature_levels({make_file("coterie/a_test.cc", code)}).empty()) << code;
+    EXPECT_EQ(found_by(check_feature_levels, "coterie/a.cc", code), 1u) << code;
+    EXPECT_EQ(found_by(check_feature_levels, "coterie/a_test.cc", code), 0u) << code;
   }
   for (const char* code :
        {"x.has(Feature::exact_search)", ".feature_level = 5,", "// feature_level >= 5",
         "hello.feature_level < state.feature_level()", "feature_level != 0", "log_level > 3",
         ".feature_level = first_level_of(Feature::exact_search),"})
-    EXPECT_TRUE(check_feature_levels({make_file("coterie/a.cc", code)}).empty()) << code;
+    EXPECT_EQ(found_by(check_feature_levels, "coterie/a.cc", code), 0u) << code;
 }
 
 TEST(FeatureLevels, OldOnesStayInTheModulesThatReplay) {
   const char* code = "if (state.predates(Old::feeds)) return;";
-  EXPECT_EQ(check_feature_levels({make_file("coterie/server/connection/a.cc", code)}).size(), 1u);
-  EXPECT_TRUE(check_feature_levels({make_file("coterie/server/state/a.cc", code)}).empty());
+  EXPECT_EQ(found_by(check_feature_levels, "coterie/server/connection/a.cc", code), 1u);
+  EXPECT_EQ(found_by(check_feature_levels, "coterie/server/state/a.cc", code), 0u);
 }
 
 TEST(Hooks, StayInConsensusDurabilityAndCommits) {
   const char* code = "if (COTERIE_MUTANT(name)) return;";
-  EXPECT_EQ(check_hooks({make_file("coterie/server/state/a.cc", code)}).size(), 1u);
-  EXPECT_TRUE(check_hooks({make_file("coterie/server/raft/a.cc", code)}).empty());
+  EXPECT_EQ(found_by(check_hooks, "coterie/server/state/a.cc", code), 1u);
+  EXPECT_EQ(found_by(check_hooks, "coterie/server/raft/a.cc", code), 0u);
 }
 
 TEST(CommandNames, AreNotComparedWithLiterals) {
@@ -99,13 +105,13 @@ TEST(CommandNames, AreNotComparedWithLiterals) {
         "definition.number != 805", "request.command() == 12", "call.command.group != \"pubsub\"",
         "command->group.empty()", "command == \"xlen\"", "command.starts_with(\"xread\")",
         "std::ranges::count(kinds, command.group)"}) {
-    EXPECT_EQ(check_command_names({make_file("coterie/server/a.cc", code)}).size(), 1u) << code;
-    EXPECT_TRUE(check_command_names({make_file("coterie/server/a_test.cc", code)}).empty()) << code;
+    EXPECT_EQ(found_by(check_command_names, "coterie/server/a.cc", code), 1u) << code;
+    EXPECT_EQ(found_by(check_command_names, "coterie/server/a_test.cc", code), 0u) << code;
   }
   for (const char* code :
        {"command.number == number::exec", "command.number != 0", "part.group == home",
         "argument.name == \"key\"", "// command.name == \"get\""})
-    EXPECT_TRUE(check_command_names({make_file("coterie/server/a.cc", code)}).empty()) << code;
+    EXPECT_EQ(found_by(check_command_names, "coterie/server/a.cc", code), 0u) << code;
 }
 
 TEST(Layers, TheInnermostModuleCounts) {
@@ -194,37 +200,30 @@ std::string function_of(size_t lines) {
 TEST(Lengths, AFunctionOverTheLimitIsFoundWhereverItStands) {
   const std::string longest = function_of(function_lines_max),
                     longer = function_of(function_lines_max + 1);
-  EXPECT_THAT(check_lengths({make_file("a.cc", longest + longest)}), IsEmpty());
+  EXPECT_EQ(found_by(check_lengths, "a.cc", longest + longest), 0u);
   EXPECT_THAT(texts(check_lengths({make_file("a.cc", "\n" + longer)})),
               ElementsAre(HasSubstr("a.cc:2: a function of 71")));
-  EXPECT_EQ(check_lengths({make_file("a.cc", "namespace {\nint x = 1;\n" + longer + longest +
-                                                 longer + "}\n")})
-                .size(),
-            2u);
-  EXPECT_EQ(check_lengths({make_file("a.h", "class A : public B {\n  int y;\n" + longer + "};\n")})
-                .size(),
-            1u);
-  EXPECT_EQ(check_lengths(
-                {make_file("a.h", "template <class T>\nstruct A {\n  int y;\n" + longer + "};\n")})
-                .size(),
-            1u);
+  const std::string nested = "namespace {\nint x = 1;\n" + longer + longest + longer + "}\n";
+  EXPECT_EQ(found_by(check_lengths, "a.cc", nested), 2u);
+  for (const std::string head : {"class A : public B {\n", "template <class T>\nstruct A {\n"})
+    EXPECT_EQ(found_by(check_lengths, "a.h", head + "  int y;\n" + longer + "};\n"), 1u) << head;
 }
 
 TEST(Lengths, TablesAndClassesMayBeLong) {
   std::string rows;
   for (int i = 0; i < 200; ++i) rows += "  {1, 2},\n";
-  EXPECT_THAT(check_lengths({make_file(
-                  "a.cc", "const Row rows[] = {\n" + rows + "};\nint f() { return 1; }\n")}),
-              IsEmpty());
+  EXPECT_EQ(found_by(check_lengths, "a.cc",
+                     "const Row rows[] = {\n" + rows + "};\nint f() { return 1; }\n"),
+            0u);
   std::string members;
   for (int i = 0; i < 200; ++i) members += "  int f() const;\n";
-  EXPECT_THAT(check_lengths({make_file("a.h", "class A {\n" + members + "};\n")}), IsEmpty());
+  EXPECT_EQ(found_by(check_lengths, "a.h", "class A {\n" + members + "};\n"), 0u);
 }
 
 TEST(Lengths, AFileHasALimit) {
   std::string lines;
   for (size_t i = 0; i < file_lines_max; ++i) lines += "int a;\n";
-  EXPECT_THAT(check_lengths({make_file("a.cc", lines)}), IsEmpty());
+  EXPECT_EQ(found_by(check_lengths, "a.cc", lines), 0u);
   EXPECT_THAT(texts(check_lengths({make_file("a.cc", lines + "int b;\n")})),
               ElementsAre(HasSubstr("601 lines")));
 }
@@ -234,7 +233,7 @@ TEST(Names, AreForbiddenByModuleWithTheirReplacement) {
   EXPECT_THAT(
       texts(check_names({make_file("coterie/server/raft/a.cc", text)})),
       ElementsAre(HasSubstr("a.cc:1: std::random_device is forbidden here: use coterie::Random")));
-  EXPECT_THAT(check_names({make_file("coterie/server/net/a.cc", text)}), IsEmpty());
+  EXPECT_EQ(found_by(check_names, "coterie/server/net/a.cc", text), 0u);
 }
 
 TEST(Names, EachOfThemIsFound) {
@@ -263,63 +262,55 @@ TEST(Names, EachOfThemIsFound) {
                                                        "#include <filesystem>",
                                                        "std::ifstream in;"};
   for (const std::string& line : forbidden_in_machines) {
-    EXPECT_EQ(check_names({make_file("coterie/server/state/a.cc", line + "\n")}).size(), 1u)
-        << line;
-    EXPECT_THAT(check_names({make_file("coterie/server/state/a.cc", "// " + line + "\n")}),
-                IsEmpty())
-        << line;
+    EXPECT_EQ(found_by(check_names, "coterie/server/state/a.cc", line + "\n"), 1u) << line;
+    EXPECT_EQ(found_by(check_names, "coterie/server/state/a.cc", "// " + line + "\n"), 0u) << line;
   }
 }
 
 TEST(Names, MembersAndLongerNamesAreNotThem) {
-  EXPECT_THAT(
-      check_names({make_file("coterie/server/state/a.cc",
-                             "log.time(1); strand(x); wall->time(2); state.log_time(1);\n")}),
-      IsEmpty());
+  EXPECT_EQ(found_by(check_names, "coterie/server/state/a.cc",
+                     "log.time(1); strand(x); wall->time(2); state.log_time(1);\n"),
+            0u);
 }
 
 TEST(Names, TheInnerModuleDecides) {
   const std::string asio = "boost::asio::io_context loop;\n";
-  EXPECT_THAT(check_names({make_file("coterie/server/serve/listener.cc", asio)}), IsEmpty());
-  EXPECT_EQ(check_names({make_file("coterie/server/resp/a.cc", asio)}).size(), 1u);
-  EXPECT_EQ(check_names(
-                {make_file("coterie/server/serve/listener.cc", "boost::beast::http::request r;\n")})
-                .size(),
-            1u);
-  EXPECT_THAT(
-      check_names({make_file("coterie/server/http/a.cc", "boost::beast::http::request r;\n")}),
-      IsEmpty());
+  EXPECT_EQ(found_by(check_names, "coterie/server/serve/listener.cc", asio), 0u);
+  EXPECT_EQ(found_by(check_names, "coterie/server/resp/a.cc", asio), 1u);
+  EXPECT_EQ(
+      found_by(check_names, "coterie/server/serve/listener.cc", "boost::beast::http::request r;\n"),
+      1u);
+  EXPECT_EQ(found_by(check_names, "coterie/server/http/a.cc", "boost::beast::http::request r;\n"),
+            0u);
 }
 
 TEST(Headers, OpenWithTheirIdeaAndAGuard) {
-  EXPECT_THAT(check_headers({make_file("a.h", "// An idea.\n#pragma once\n")}), IsEmpty());
-  EXPECT_EQ(check_headers({make_file("a.h", "#pragma once\n")}).size(), 1u);
-  EXPECT_EQ(check_headers({make_file("a.h", "// An idea.\n")}).size(), 1u);
+  EXPECT_EQ(found_by(check_headers, "a.h", "// An idea.\n#pragma once\n"), 0u);
+  EXPECT_EQ(found_by(check_headers, "a.h", "#pragma once\n"), 1u);
+  EXPECT_EQ(found_by(check_headers, "a.h", "// An idea.\n"), 1u);
 }
 
 TEST(Hygiene, UnfinishedWorkAndMachinesPathsAreFoundInAnyText) {
-  EXPECT_EQ(check_hygiene({make_file("docs/a.md", std::string("later TO") + "DO\n")}).size(), 1u);
-  EXPECT_EQ(check_hygiene({make_file("a.cc", std::string("// FIX") + "ME: soon\n")}).size(), 1u);
-  EXPECT_EQ(check_hygiene({make_file("dev", std::string("cd /ho") + "me/me/project\n")}).size(),
-            1u);
-  EXPECT_THAT(check_hygiene({make_file("a.cc", "mkdtemp(\"coterie-XXXXXX\");  // the method\n")}),
-              IsEmpty());
+  EXPECT_EQ(found_by(check_hygiene, "docs/a.md", std::string("later TO") + "DO\n"), 1u);
+  EXPECT_EQ(found_by(check_hygiene, "a.cc", std::string("// FIX") + "ME: soon\n"), 1u);
+  EXPECT_EQ(found_by(check_hygiene, "dev", std::string("cd /ho") + "me/me/project\n"), 1u);
+  EXPECT_EQ(found_by(check_hygiene, "a.cc", "mkdtemp(\"coterie-XXXXXX\");  // the method\n"), 0u);
 }
 
 TEST(Hygiene, TheHeaderThatNewerCompilersRefuseIsFound) {
-  EXPECT_EQ(check_hygiene({make_file("a.cc", "#include <fmt/chrono.h>\n")}).size(), 1u);
-  EXPECT_THAT(check_hygiene({make_file("a.cc", "#include <fmt/format.h>\n")}), IsEmpty());
+  EXPECT_EQ(found_by(check_hygiene, "a.cc", "#include <fmt/chrono.h>\n"), 1u);
+  EXPECT_EQ(found_by(check_hygiene, "a.cc", "#include <fmt/format.h>\n"), 0u);
 }
 
 TEST(Hygiene, TestsNeitherSleepNorChoosePorts) {
   const std::string sleeping = std::string("std::this_thread::sleep_") + "for(1s);\n";
-  EXPECT_EQ(check_hygiene({make_file("coterie/node/a_test.cc", sleeping)}).size(), 1u);
-  EXPECT_THAT(check_hygiene({make_file("cli/supervisor.cc", sleeping)}), IsEmpty());
+  EXPECT_EQ(found_by(check_hygiene, "coterie/node/a_test.cc", sleeping), 1u);
+  EXPECT_EQ(found_by(check_hygiene, "cli/supervisor.cc", sleeping), 0u);
   const std::string python_sleep = std::string("    time.") + "sleep(1)\n";
-  EXPECT_EQ(check_hygiene({make_file("tests/e2e/a.py", python_sleep)}).size(), 1u);
-  EXPECT_THAT(check_hygiene({make_file("tests/e2e/wait.py", python_sleep)}), IsEmpty());
-  EXPECT_EQ(check_hygiene({make_file("tests/e2e/a.py", "redis.Redis(port=6379)\n")}).size(), 1u);
-  EXPECT_THAT(check_hygiene({make_file("tests/e2e/a.py", "redis.Redis(port=0)\n")}), IsEmpty());
+  EXPECT_EQ(found_by(check_hygiene, "tests/e2e/a.py", python_sleep), 1u);
+  EXPECT_EQ(found_by(check_hygiene, "tests/e2e/wait.py", python_sleep), 0u);
+  EXPECT_EQ(found_by(check_hygiene, "tests/e2e/a.py", "redis.Redis(port=6379)\n"), 1u);
+  EXPECT_EQ(found_by(check_hygiene, "tests/e2e/a.py", "redis.Redis(port=0)\n"), 0u);
 }
 
 TEST(Built, ASourceThatNoTargetCompilesIsFound) {

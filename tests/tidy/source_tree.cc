@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <cctype>
-#include <fstream>
 #include <iterator>
 #include <map>
+#include <ranges>
 #include <sstream>
 
 #include <fmt/format.h>
+
+#include "coterie/base/test_golden.h"
 
 namespace coterie::tidy {
 
@@ -27,19 +29,8 @@ bool is_word_char(char c) { return std::isalnum(static_cast<unsigned char>(c)) !
 bool is_ours(const fs::path& path) {
   const std::string name = path.filename().string();
   if (name == "dev" || name == "run" || name == "LAYERS") return true;
-  return std::any_of(std::begin(endings), std::end(endings),
-                     [&](std::string_view ending) { return name.ends_with(ending); });
-}
-
-std::vector<std::string> split_lines(std::string_view content) {
-  std::vector<std::string> lines;
-  size_t start = 0;
-  while (start < content.size()) {
-    const size_t end = std::min(content.find('\n', start), content.size());
-    lines.emplace_back(content.substr(start, end - start));
-    start = end + 1;
-  }
-  return lines;
+  return std::ranges::any_of(endings,
+                             [&](std::string_view ending) { return name.ends_with(ending); });
 }
 
 // Blanks comments and literals. A machine over characters; newlines always stay.
@@ -93,8 +84,7 @@ class Blanker {
 
   // The quotes stay. What includes name stays too: it is code.
   void literal(char quote) {
-    const size_t line_start =
-        in_.rfind('\n', at_) == std::string_view::npos ? 0 : in_.rfind('\n', at_) + 1;
+    const size_t line_start = in_.rfind('\n', at_) + 1;
     const bool include = in_.substr(line_start).starts_with("#include");
     size_t end = at_ + 1;
     while (end < in_.size() && in_[end] != quote && in_[end] != '\n')
@@ -118,17 +108,19 @@ std::string Finding::text() const {
                    : fmt::format("{}:{}: {}", path, line, message);
 }
 
+std::vector<std::string> split(std::string_view text, char by) {
+  std::vector<std::string> parts;
+  for (const auto part : std::views::split(text, by)) parts.emplace_back(part.begin(), part.end());
+  if (text.ends_with(by)) parts.pop_back();
+  return parts;
+}
+
 SourceFile make_file(std::string path, std::string_view content) {
   SourceFile file;
   file.path = std::move(path);
-  file.lines = split_lines(content);
-  if (file.is_cpp()) file.code = split_lines(Blanker(content).run());
+  file.lines = split(content, '\n');
+  if (file.is_cpp()) file.code = split(Blanker(content).run(), '\n');
   return file;
-}
-
-std::string read_text(const fs::path& path) {
-  std::ifstream in(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(in), {}};
 }
 
 std::vector<SourceFile> load_tree(const fs::path& root) {
@@ -152,7 +144,7 @@ std::vector<SourceFile> load_tree(const fs::path& root) {
   std::sort(paths.begin(), paths.end());
   std::vector<SourceFile> files;
   for (const fs::path& path : paths) {
-    files.push_back(make_file(fs::relative(path, root).generic_string(), read_text(path)));
+    files.push_back(make_file(fs::relative(path, root).generic_string(), file_text(path)));
   }
   return files;
 }

@@ -45,6 +45,7 @@ std::string_view quoted_include(std::string_view line);
 // Where `word` stands in `line` as a whole word, from `start` on; npos if nowhere.
 size_t find_word(std::string_view line, std::string_view word, size_t start = 0);
 
-std::string read_text(const std::filesystem::path& path);  // empty when there is no such file
+// A separator at the end begins no further part.
+std::vector<std::string> split(std::string_view text, char by);
 
 }  // namespace coterie::tidy

@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/base/test_golden.h"
 #include "coterie/base/test_paths.h"
 #include "tests/tidy/course_map.h"
 #include "tests/tidy/layers.h"
@@ -22,7 +23,7 @@ const std::vector<SourceFile>& tree() {
 }
 
 Layers layers() {
-  Result<Layers> parsed = parse_layers(read_text(root / "coterie/LAYERS"));
+  Result<Layers> parsed = parse_layers(file_text(root / "coterie/LAYERS"));
   EXPECT_TRUE(parsed) << parsed.error().message;
   return parsed ? *parsed : Layers{};
 }
@@ -35,7 +36,7 @@ void expect_none(const std::vector<Finding>& findings) {
 void expect_fresh(const std::filesystem::path& path, const std::string& expected,
                   std::string_view source) {
   if (std::getenv("COTERIE_REWRITE") != nullptr) std::ofstream(path, std::ios::binary) << expected;
-  EXPECT_TRUE(read_text(path) == expected)
+  EXPECT_TRUE(file_text(path) == expected)
       << path << " is older than " << source << ": run COTERIE_REWRITE=1 ./dev lint";
 }
 
@@ -52,7 +53,7 @@ TEST(Tidy, HeadersOpenWithTheirIdea) { expect_none(check_headers(tree())); }
 TEST(Tidy, NothingUnfinishedAndNoSleepingTests) { expect_none(check_hygiene(tree())); }
 
 TEST(Tidy, EveryPromiseHasItsTests) {
-  EXPECT_FALSE(read_text(root / promises_page).empty());
+  EXPECT_FALSE(file_text(root / promises_page).empty());
   expect_none(check_promises(tree()));
 }
 
@@ -60,14 +61,14 @@ TEST(Tidy, EverySourceIsBuilt) {
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
   GTEST_SKIP() << "a build with a sanitizer leaves some tests out";
 #endif
-  std::string commands = read_text(build_path("compile_commands.json"));
+  std::string commands = file_text(build_path("compile_commands.json"));
   ASSERT_FALSE(commands.empty());
   // In a unity build, generated sources include ours, or come with a list of them.
   for (const auto& entry : std::filesystem::recursive_directory_iterator(build_path(""))) {
     const std::string name = entry.path().filename().string();
     if ((name.starts_with("unity_") && name.ends_with(".cxx")) ||
         (name.starts_with("joined_") && name.ends_with(".txt")))
-      commands += read_text(entry.path());
+      commands += file_text(entry.path());
   }
   expect_none(check_built(tree(), commands));
 }

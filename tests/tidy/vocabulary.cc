@@ -1,8 +1,8 @@
 // Finds words for which the project has a better one: docs/reference/glossary.md. See rules.h.
-#include <algorithm>
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/written_text.h"
 #include "tests/tidy/rules.h"
 
 namespace coterie::tidy {
@@ -40,9 +40,7 @@ std::vector<Finding> check_vocabulary(const std::vector<SourceFile>& tree) {
   for (const SourceFile& file : tree) {
     if (is_kept(file.path)) continue;
     for (size_t i = 0; i < file.lines.size(); ++i) {
-      std::string line = file.lines[i];
-      std::transform(line.begin(), line.end(), line.begin(),
-                     [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+      const std::string line = in_lower_case(file.lines[i]);
       for (const OldWord& old : old_words) {
         if (find_word(line, old.word) == std::string::npos) continue;
         findings.push_back(
