@@ -148,8 +148,7 @@ class DirectoryStore final : public ObjectStore {
       if (is_object_name(name)) objects.push_back({name, static_cast<uint64_t>(status.st_size)});
     };
     COTERIE_CHECK(walk(folder.empty() ? "" : folder + "/", take, meanwhile));
-    std::sort(objects.begin(), objects.end(),
-              [](const ObjectInfo& a, const ObjectInfo& b) { return a.name < b.name; });
+    std::ranges::sort(objects, {}, &ObjectInfo::name);
     return objects;
   }
 

@@ -5,6 +5,8 @@
 #include <fstream>
 #include <sstream>
 
+#include "coterie/base/text/written_text.h"
+
 namespace coterie::object_store {
 
 namespace {
@@ -35,8 +37,7 @@ void add_sections(std::string text, std::string_view prefix, AwsProfiles& profil
     }
     const size_t equals = line.find('='), indent = whole.find_first_not_of(" \t");
     if (profile == nullptr || equals == line.npos) continue;
-    std::string name(without_outer(line.substr(0, equals)));
-    for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    std::string name = in_lower_case(without_outer(line.substr(0, equals)));
     const std::string_view value = without_outer(line.substr(equals + 1));
     if (!parent.empty() && indent > parent_indent) {
       name.insert(0, parent + ".");

@@ -212,8 +212,7 @@ class S3Store final : public ObjectStore {
       }
     };
     COTERIE_CHECK(each_page({.query = {{"list-type", "2"}, {"prefix", begin}}}, take, meanwhile));
-    std::sort(objects.begin(), objects.end(),
-              [](const ObjectInfo& a, const ObjectInfo& b) { return a.name < b.name; });
+    std::ranges::sort(objects, {}, &ObjectInfo::name);
     return objects;
   }
 

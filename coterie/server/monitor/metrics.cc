@@ -83,7 +83,7 @@ void add_node(Families& out, const MetricSources& sources) {
   out.gauge("safeguards_lacking", "Safeguards that another node has, and this one lacks.",
             server::protection_gaps(reading.protections)[status.node].size());
   out.counter("cpu_seconds_total", "Processor time of all threads.",
-              sources.processor_time.seconds());
+              reading.processor_time.seconds());
 }
 
 void add_raft(Families& out, const MetricSources& sources) {
@@ -224,11 +224,11 @@ void add_storage(Families& out, const MetricSources& sources) {
             status.saves.damaged_files);
   out.counter("replaced_files_total", "Damaged files that were replaced from memory.",
               status.saves.replaced_files);
-  if (sources.disk) {
+  if (sources.reading.disk_bytes > 0) {
     out.gauge("disk_size_bytes", "The size of the data directory's file system.",
-              sources.disk->size_bytes);
+              sources.reading.disk_bytes);
     out.gauge("disk_free_bytes", "The space on it that the node can still use.",
-              sources.disk->free_bytes);
+              sources.reading.disk_free_bytes);
   }
   out.counter("snapshots_total", "Snapshots that this node has written.", status.saves.made);
   out.gauge("snapshot_failed", "1 if the last snapshot could not be written.", status.saves.failed);

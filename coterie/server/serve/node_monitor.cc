@@ -39,13 +39,6 @@ monitor::CertificateReading read_certificates(std::string_view port, const tls::
   return reading;
 }
 
-std::optional<monitor::DiskSpace> disk_space_of(const std::string& directory) {
-  struct statvfs disk {};
-  if (::statvfs(directory.c_str(), &disk) != 0 || disk.f_blocks == 0) return {};
-  return monitor::DiskSpace{uint64_t{disk.f_blocks} * disk.f_frsize,
-                            uint64_t{disk.f_bavail} * disk.f_frsize};
-}
-
 monitor::LedGroup read_led_group(GroupId id, const node::Group& group) {
   monitor::LedGroup led{id, group.consensus().commit, {}};
   for (const auto& [node, follower] : group.membership().followers)
@@ -126,9 +119,10 @@ monitor::Reading NodeMonitor::read() {
 void NodeMonitor::read_process(monitor::Reading& reading) const {
   const ProcessorTime used = services_.process().facts().all_threads;
   reading.processor_time = used.system + used.user;
-  const monitor::DiskSpace disk = disk_space_of(options_.data).value_or(monitor::DiskSpace{});
-  reading.disk_bytes = disk.size_bytes;
-  reading.disk_free_bytes = disk.free_bytes;
+  if (struct statvfs disk{}; ::statvfs(options_.data.c_str(), &disk) == 0 && disk.f_blocks > 0) {
+    reading.disk_bytes = uint64_t{disk.f_blocks} * disk.f_frsize;
+    reading.disk_free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
+  }
   if (options_.tls_credentials)
     reading.certificates.push_back(read_certificates("clients", *options_.tls_credentials));
   if (options_.peer_credentials)
@@ -189,10 +183,8 @@ http::HttpReply NodeMonitor::metrics(const http::HttpRequest& request) {
   monitor::Reading reading = read();
   reading.counters.output_bytes = services_.traffic().output_bytes();  // visits every client
   const Measurements& measured = services_.measurements();
-  const ProcessorTime used = services_.process().facts().all_threads;
   return {.body = monitor::metrics_text({reading, history_, measured.response_times.histograms(),
-                                         measured.commands, used.system + used.user,
-                                         disk_space_of(options_.data), std::move(figures)}),
+                                         measured.commands, std::move(figures)}),
           .content_type = monitor::metrics_content_type};
 }
 

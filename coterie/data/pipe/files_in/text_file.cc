@@ -29,13 +29,11 @@ Result<std::unique_ptr<TextFile>> TextFile::open(const std::string& path,
                                                  std::stop_token stop) {
   std::unique_ptr<TextFile> file(new TextFile);
   // Without O_NONBLOCK, opening a named pipe would wait for a writer.
-  file->descriptor_ =
+  const int fd =
       system_call([&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK); });
-  if (file->descriptor_ < 0) {
-    return fail(file->descriptor_ == -ENOENT ? Fault::not_found : Fault::io,
-                std::strerror(-file->descriptor_));
-  }
-  if (::fstat(file->descriptor_, &file->opened_) != 0) return fail(Fault::io, std::strerror(errno));
+  if (fd < 0) return fail(fd == -ENOENT ? Fault::not_found : Fault::io, std::strerror(-fd));
+  file->descriptor_ = os::Descriptor(fd);
+  if (::fstat(fd, &file->opened_) != 0) return fail(Fault::io, std::strerror(errno));
   if (S_ISDIR(file->opened_.st_mode))
     return fail(Fault::invalid, "this is a folder: name one file in it");
   if (!S_ISREG(file->opened_.st_mode))
@@ -48,10 +46,6 @@ Result<std::unique_ptr<TextFile>> TextFile::open(const std::string& path,
                     .passes_utf8 = names_utf8(encoding)};
   file->decoder_ = TextDecoder(file->options_);
   return file;
-}
-
-TextFile::~TextFile() {
-  if (descriptor_ >= 0) ::close(descriptor_);
 }
 
 void TextFile::rewind_keeping_returns() {
@@ -105,11 +99,12 @@ std::string TextFile::version() const { return version_of_file(opened_); }
 Result<std::string_view> TextFile::read_stored() {
   block_.resize(text_block_bytes);
   const ssize_t count = system_call([&] {
-    return ::pread(descriptor_, block_.data(), block_.size(), static_cast<off_t>(file_offset_));
+    return ::pread(descriptor_.fd(), block_.data(), block_.size(),
+                   static_cast<off_t>(file_offset_));
   });
   if (count < 0) return fail(Fault::io, std::strerror(static_cast<int>(-count)));
   struct stat now = {};
-  if (::fstat(descriptor_, &now) != 0) return fail(Fault::io, std::strerror(errno));
+  if (::fstat(descriptor_.fd(), &now) != 0) return fail(Fault::io, std::strerror(errno));
   if (version_of_file(now) != version()) return std::unexpected(file_changed_while_read());
   const std::string_view bytes(block_.data(), std::min(static_cast<size_t>(count), bytes_unread()));
   file_offset_ += bytes.size();

@@ -14,6 +14,7 @@
 #include "coterie/base/result.h"
 #include "coterie/base/text/text_decoder.h"
 #include "coterie/data/gzip/gzip_reader.h"
+#include "coterie/os/descriptor.h"
 
 namespace coterie::pipe {
 
@@ -27,7 +28,6 @@ class TextFile {
   // `encoding` is as in TextOptions. Fault::invalid: no regular file.
   static Result<std::unique_ptr<TextFile>> open(const std::string& path,
                                                 const std::string& encoding, std::stop_token stop);
-  ~TextFile();
   TextFile(const TextFile&) = delete;
   TextFile& operator=(const TextFile&) = delete;
 
@@ -64,7 +64,7 @@ class TextFile {
   Result<std::string_view> read_unpacked();
   Result<void> read_block();
 
-  int descriptor_ = -1;
+  os::Descriptor descriptor_;
   struct stat opened_ = {};
   std::stop_token stop_;
   TextOptions options_;

@@ -38,10 +38,7 @@ Result<std::vector<Refusal>> TableWriter::write(std::span<const Record> records)
   encoder_.tell_of_unfilled_columns();
   // The encoder's reason comes first, if the removal of that record's row was refused too.
   std::ranges::stable_sort(refusals, {}, &Refusal::index);
-  const auto is_same = [](const Refusal& one, const Refusal& other) {
-    return one.index == other.index;
-  };
-  refusals.erase(std::unique(refusals.begin(), refusals.end(), is_same), refusals.end());
+  refusals.erase(std::ranges::unique(refusals, {}, &Refusal::index).begin(), refusals.end());
   return refusals;
 }
 
