@@ -67,7 +67,7 @@ add_dependencies(coterie-tools coterie coterie-transfer disk_shim)  # the shim i
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT COTERIE_SANITIZE)
   set_property(TARGET coterie coterie-transfer coterie-tools APPEND PROPERTY LINK_OPTIONS -static-libstdc++)
 endif()
-# The allocator: see coterie/server/serve/process_memory.h. Sanitizers bring their own.
+# The allocator: see coterie/server/serve/memory/process_memory.h. Sanitizers bring their own.
 if(NOT COTERIE_SANITIZE)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_link_libraries(coterie PRIVATE PkgConfig::JEMALLOC)

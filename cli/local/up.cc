@@ -20,7 +20,7 @@
 #include "cli/subcommands.h"
 #include "coterie/base/text/written_number.h"
 #include "coterie/server/node/messages/shards.h"
-#include "coterie/server/serve/system_memory.h"
+#include "coterie/server/serve/memory/system_memory.h"
 
 namespace coterie::cli {
 

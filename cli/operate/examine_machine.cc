@@ -19,7 +19,7 @@
 #include "coterie/server/net/files/file_system.h"
 #include "coterie/server/net/sockets/descriptors.h"
 #include "coterie/server/node/replica/memory_ceiling.h"
-#include "coterie/server/serve/system_memory.h"
+#include "coterie/server/serve/memory/system_memory.h"
 
 namespace coterie::cli {
 

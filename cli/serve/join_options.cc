@@ -15,7 +15,7 @@
 #include "coterie/base/text/host.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/client/warning.h"
-#include "coterie/server/serve/join_target.h"
+#include "coterie/server/serve/options/join_target.h"
 
 namespace coterie::cli {
 

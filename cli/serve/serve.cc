@@ -15,7 +15,7 @@
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/encryption/key_source.h"
-#include "coterie/server/serve/protection_record.h"
+#include "coterie/server/serve/security/protection_record.h"
 #include "coterie/server/state/data/cluster_settings.h"
 
 namespace coterie::cli {

@@ -10,7 +10,7 @@
 #include "cli/common/redis_quotes.h"
 #include "cli/serve/config_file.h"
 #include "cli/stand_in/redis_conf.h"
-#include "coterie/server/serve/dump_files.h"
+#include "coterie/server/serve/options/dump_files.h"
 
 namespace coterie::cli {
 

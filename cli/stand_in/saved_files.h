@@ -9,7 +9,7 @@
 #include "cli/stand_in/file_record.h"
 #include "cli/stand_in/redis_data.h"
 #include "coterie/os/files.h"
-#include "coterie/server/serve/dump_files.h"
+#include "coterie/server/serve/options/dump_files.h"
 
 namespace coterie::cli {
 

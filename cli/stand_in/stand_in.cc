@@ -24,7 +24,7 @@
 #include "cli/version.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/server/connection/commands/all_commands.h"
-#include "coterie/server/serve/loading_port.h"
+#include "coterie/server/serve/clients/loading_port.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
 
 namespace coterie::cli {

@@ -23,7 +23,7 @@
 #include "coterie/operate/backup/restored_groups.h"
 #include "coterie/operate/backup/stream.h"
 #include "coterie/os/shell_word.h"
-#include "coterie/server/serve/protection_record.h"
+#include "coterie/server/serve/security/protection_record.h"
 #include "coterie/server/state/acl/users.h"
 
 namespace coterie::cli {

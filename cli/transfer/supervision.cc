@@ -16,7 +16,7 @@
 
 #include "cli/common/exit_codes.h"
 #include "coterie/operate/backup/scratch_values.h"
-#include "coterie/server/serve/system_memory.h"
+#include "coterie/server/serve/memory/system_memory.h"
 
 namespace coterie::cli {
 

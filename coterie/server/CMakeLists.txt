@@ -44,4 +44,4 @@ coterie_module(token DIR server/token UNITY NO_CATCH USES coterie_base coterie_t
 coterie_module(audit DIR server/audit UNITY NO_CATCH USES coterie_net OpenSSL::Crypto)
 coterie_module(jobs DIR server/jobs UNITY NO_CATCH HEADERS node USES coterie_host coterie_net coterie_os)
 set_source_files_properties(serve/serve.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # cli_test replaces this object
-coterie_module(serve DIR server/serve UNITY NO_CATCH HEADERS node RARE_PATHS USES coterie_jobs coterie_turn coterie_connection coterie_host coterie_net coterie_http coterie_monitor coterie_token coterie_audit coterie_encryption coterie_compression TEST_USES node_cluster)
+coterie_module(serve DIR server/serve WITH_SUBFOLDERS UNITY NO_CATCH HEADERS node RARE_PATHS USES coterie_jobs coterie_turn coterie_connection coterie_host coterie_net coterie_http coterie_monitor coterie_token coterie_audit coterie_encryption coterie_compression TEST_USES node_cluster)

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/serve/process_allocator.h"
+#include "coterie/server/serve/memory/process_allocator.h"
 
 namespace coterie::server {
 namespace {

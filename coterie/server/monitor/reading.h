@@ -1,4 +1,4 @@
-// What a node knows about itself at one moment. The server takes readings (server/serve/node_monitor.h);
+// What a node knows about itself at one moment. The server takes readings (server/serve/console/node_monitor.h);
 // metrics, history, events and the console are made from them, without any I/O.
 #pragma once
 

@@ -13,7 +13,7 @@
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/net/peers/awaited.h"
 #include "coterie/server/node/group/force_new_cluster.h"
-#include "coterie/server/serve/protection_record.h"
+#include "coterie/server/serve/security/protection_record.h"
 
 namespace coterie::server {
 

@@ -7,7 +7,7 @@
 #include "coterie/server/connection/access/logins.h"
 #include "coterie/server/net/net_world.h"
 #include "coterie/server/node/group/group.h"
-#include "coterie/server/serve/serve.h"
+#include "coterie/server/serve/options/serve_options.h"
 
 namespace coterie::server {
 

@@ -11,7 +11,7 @@
 
 #include "coterie/server/connection/context/dumps.h"
 #include "coterie/server/net/net_world.h"
-#include "coterie/server/serve/dump_files.h"
+#include "coterie/server/serve/options/dump_files.h"
 
 namespace coterie::server {
 

@@ -11,8 +11,8 @@
 
 #include "coterie/server/net/net_world.h"
 #include "coterie/server/node/control/control_group.h"
-#include "coterie/server/serve/join_target.h"
-#include "coterie/server/serve/serve.h"
+#include "coterie/server/serve/options/join_target.h"
+#include "coterie/server/serve/options/serve_options.h"
 
 namespace coterie::server {
 

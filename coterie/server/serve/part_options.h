@@ -6,7 +6,7 @@
 #include "coterie/server/host/node.h"
 #include "coterie/server/net/options/net_options.h"
 #include "coterie/server/net/sockets/descriptors.h"
-#include "coterie/server/serve/serve.h"
+#include "coterie/server/serve/options/serve_options.h"
 
 namespace coterie::server {
 

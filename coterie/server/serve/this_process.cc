@@ -9,7 +9,7 @@
 #include <sys/utsname.h>
 
 #include "coterie/base/text/readable.h"
-#include "coterie/server/serve/process_memory.h"
+#include "coterie/server/serve/memory/process_memory.h"
 
 namespace coterie::server {
 

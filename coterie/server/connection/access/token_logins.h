@@ -1,5 +1,5 @@
 // What AUTH and HELLO need to log in with a signed token (docs/secure/tokens.md). The server implements it
-// (server/serve/node_tokens.h). Settings::tokens is null if no keys are configured.
+// (server/serve/security/node_tokens.h). Settings::tokens is null if no keys are configured.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // What connections tell the audit log (docs/secure/audit.md). The server implements it
-// (server/serve/node_audit.h), and decides what is worth a record and what is secret.
+// (server/serve/security/node_audit.h), and decides what is worth a record and what is secret.
 // Settings::audit is null without an audit log.
 #pragma once
 

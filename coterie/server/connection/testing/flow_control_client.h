@@ -18,7 +18,7 @@
 namespace coterie::server {
 
 // A client behind a connection whose socket buffers hold so many bytes each way. Both ends do what
-// real ones do: server/serve/client_connection.cc, and a library's pipeline.
+// real ones do: server/serve/clients/client_connection.cc, and a library's pipeline.
 class PipelineClient final : public StreamHost {
  public:
   struct Way {

@@ -169,7 +169,7 @@ bool Group::is_recent_enough(const Hello& hello) {
 }
 
 // Only empty nodes are compared, so that the members can gain a safeguard one by one. A node with data
-// keeps those that its directory records (serve/safeguard_record.h).
+// keeps those that its directory records (server/serve/security/protection_record.h).
 bool Group::safeguards_fit(Peer& peer, const Hello& hello) {
   const NodeSafeguards& own = options_.safeguards;
   if (const uint32_t lacked = own.lacks & hello.safeguards; lacked != 0 && !belongs_to()) {

@@ -1,5 +1,5 @@
 // What a replica is applying at this moment. The server keeps it where it outlives the process
-// (server/serve/crash_record.h), so that the next process can name an entry that kills every node.
+// (server/serve/memory/crash_record.h), so that the next process can name an entry that kills every node.
 #pragma once
 
 #include <cstdint>
