@@ -15,7 +15,7 @@ from collections.abc import Callable
 import redis
 
 import servers
-from harness import BINARY, RedisServer, wait_until
+from harness import BINARY, Background, RedisServer, wait_until
 from loads import LOADS, Figures, Load, bench_command, lasting, output_of
 from record import append, command_line
 from runner import medians, parser_for
@@ -47,24 +47,21 @@ def memory_bytes(pid: int) -> int:
 
 def under_load(port: int, pid: int, arguments: argparse.Namespace, work: Callable[[], object]) -> Figures:
     """The load lasts as long as the work."""
-    client, done, peak = redis.Redis("127.0.0.1", port), threading.Event(), [0]
+    client, peak = redis.Redis("127.0.0.1", port), [0]
 
-    def watch_memory() -> None:
-        while not done.wait(0.25):
+    def watch_memory(stop: threading.Event) -> None:
+        while not stop.wait(0.25):
             peak[0] = max(peak[0], memory_bytes(pid))
 
     before = client.info("stats")["total_commands_processed"]
     load = subprocess.Popen(bench_command(f"redis://127.0.0.1:{port}", writes(arguments), "--rate", arguments.rate, *lasting(3600)), stdout=subprocess.PIPE)
-    watcher = threading.Thread(target=watch_memory)
-    watcher.start()
     try:
-        wait_until(lambda: client.info("stats")["total_commands_processed"] > before + 100, "the load to begin")
-        began = time.monotonic()
-        work()
-        seconds = time.monotonic() - began
+        with Background(watch_memory):
+            wait_until(lambda: client.info("stats")["total_commands_processed"] > before + 100, "the load to begin")
+            began = time.monotonic()
+            work()
+            seconds = time.monotonic() - began
     finally:
-        done.set()
-        watcher.join()
         load.send_signal(signal.SIGINT)
         report = json.loads(load.communicate()[0])
     return {"seconds": seconds, "p99_ms": report["latency_ms"]["p99"], "memory_bytes": max(peak[0], memory_bytes(pid))}

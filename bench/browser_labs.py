@@ -59,7 +59,3 @@ def main() -> None:
             print(f"{lab:<20} {times[-1][0]:.2f} s, native {times[-1][1]:.2f} s", flush=True)
     print(f"a run: median {statistics.median(own for own, _ in times):.2f} s, longest {max(times)[0]:.2f} s; "
           f"{statistics.median(own / native for own, native in times):.1f}x the native time")
-
-
-if __name__ == "__main__":
-    main()

@@ -5,7 +5,6 @@ import dataclasses
 import functools
 import pathlib
 import re
-import secrets
 import shutil
 import statistics
 import subprocess
@@ -21,7 +20,7 @@ import redis
 import queues
 import servers
 from delay_line import distant_port
-from harness import BINARY
+from harness import BINARY, new_key_file
 from loads import APPLICATIONS, GET, LOADS, SET, Figures, Load, fill, lasting, measure, send
 from record import append, build_of, command_line
 from runner import medians, parser_for, ratios, take_turns, take_turns_in_rows, within
@@ -240,7 +239,8 @@ SERVERS: dict[str, tuple[str, Callable[[ExitStack], Server]]] = {
     "coterie": ("three nodes, fsync always", servers.coterie),
     "redis": ("one redis-server without persistence", servers.redis_alone),
     "redis-always": ("one redis-server, appendfsync always", servers.redis_always),
-    "redis-wait": ("redis-server with two replicas, no persistence; WAIT 2 behind each SET or pipeline", servers.redis_wait),
+    "redis-wait": ("redis-server with two replicas, no persistence; WAIT 2 behind each SET or pipeline",
+                   functools.partial(servers.redis_with_replicas, after_writes="WAIT 2 0")),
     "etcd": ("three members, through gRPC", servers.etcd),
 }
 BEYOND_REDIS_BENCHMARK = {"redis-wait", "etcd"}
@@ -326,9 +326,7 @@ def start_secured(stack: ExitStack) -> dict[str, Server]:
         client.execute_command("ACL", "SETUSER", "app", *USER_RULES)
     user = dataclasses.replace(plain, login="app:secret@")
 
-    key = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())) / "key"
-    key.touch(0o600)
-    key.write_text(secrets.token_hex(32))
+    key = new_key_file(pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())) / "key")
     encrypted = servers.coterie(stack, flags=["--encryption-key-file", str(key)])
 
     redis_plain, redis_tls = servers.redis_with_tls(stack, certificates)

@@ -7,12 +7,11 @@ clients are counted: there should be none. With --record what the clients saw is
 
 import itertools
 import statistics
-import threading
 import time
 
 import redis
 
-from harness import Cluster, wait_until
+from harness import Background, Cluster, in_threads, wait_until
 from history import Recording
 from record import record
 from runner import parser_for
@@ -22,24 +21,28 @@ READ_EVERY = 4
 CLIENT_NUMBERS = itertools.count(1)  # of all rounds together, so that no value is ever written twice
 
 
-class Load:
-    """Clients of these nodes that read and write and note when each write was acknowledged."""
+class Load(Background):
+    """Twenty clients of these nodes that read and write and note when each write was acknowledged."""
 
-    def __init__(self, nodes, clients=20, recording=None):
+    def __init__(self, nodes, recording=None):
+        super().__init__(self._run_clients)
         self.acknowledged = []
         self.errors = []
         self._nodes = nodes
         self._recording = recording
-        self._stop = threading.Event()
-        self._threads = [threading.Thread(target=self._work, args=(nodes[i % len(nodes)],)) for i in range(clients)]
-        for thread in self._threads:
-            thread.start()
 
-    def _work(self, node):
+    def _run_clients(self, stop):
+        in_threads(20, lambda i: self._work(self._nodes[i % len(self._nodes)], stop))
+        if self._recording:  # what was acknowledged last is seen too
+            number, client = next(CLIENT_NUMBERS), self._nodes[0].client(retry=None)
+            for key in KEYS:
+                self._do(client, number, "get", key)
+
+    def _work(self, node, stop):
         number = next(CLIENT_NUMBERS)
         client = node.client(retry=None, socket_timeout=30)
         for i in itertools.count(1):
-            if self._stop.is_set():
+            if stop.is_set():
                 return
             key = KEYS[(number + i) % len(KEYS)]
             if i % READ_EVERY:
@@ -66,20 +69,10 @@ class Load:
         times = sorted(t for t in self.acknowledged if t >= since)
         return max(b - a for a, b in zip([since] + times, times))
 
-    def end(self):
-        self._stop.set()
-        for thread in self._threads:
-            thread.join()
-        if self._recording:  # what was acknowledged last is seen too
-            number, client = next(CLIENT_NUMBERS), self._nodes[0].client(retry=None)
-            for key in KEYS:
-                self._do(client, number, "get", key)
-
 
 def one_round(cluster, way, recording):
     leader = cluster.leader()
-    load = Load([n for n in cluster.nodes if n is not leader], recording=recording)
-    try:
+    with Load(cluster.followers(), recording) as load:
         wait_until(lambda: len(load.acknowledged) > 200, "the load to run")
         since = time.monotonic()
         if way == "kill":
@@ -88,12 +81,10 @@ def one_round(cluster, way, recording):
             leader.pause()
         wait_until(lambda: sum(1 for t in list(load.acknowledged) if t > since + 0.05) > 200, "writes to flow again")
         gap = load.longest_gap(since)
-    finally:
-        load.end()
-        if way == "stop":
-            leader.resume()
     if way == "kill":
         leader.start()
+    else:
+        leader.resume()
     wait_until(leader.ready, "the old leader to be back")
     return gap, load.errors
 

@@ -6,7 +6,6 @@ the longest pause of a thread that only sleeps: a virtual machine can stand stil
 tail: p99.9 of SET from 50 clients on a million keys, without snapshots and during them.
 """
 
-import pathlib
 import re
 import socket
 import statistics
@@ -28,12 +27,6 @@ PIPELINE = 1000
 SETS = b"".join(b"*3\r\n$3\r\nSET\r\n$16\r\nkey:#########%03d\r\n$64\r\n%s\r\n" % (i, b"x" * 64) for i in range(PIPELINE))
 REPLIES = b"+OK\r\n" * PIPELINE
 FLUSH_PATIENCE_S = 15
-
-
-def process_figure(node: Node, file: str, name: str) -> int:
-    assert node.process is not None
-    words = pathlib.Path(f"/proc/{node.process.pid}/{file}").read_text().split()
-    return int(words[words.index(f"{name}:") + 1])
 
 
 def write_keys(node: Node, first: int, end: int) -> None:
@@ -63,12 +56,12 @@ def fill(node: Node, keys: int, parts: list[str], rounds: int) -> None:
     written_bytes = 0  # by wchar: write_bytes counts a whole folio of the page cache for each small write
     for first in range(0, keys, MILLION):
         end = min(first + MILLION, keys)
-        began, before = time.monotonic(), process_figure(node, "io", "wchar")
+        began, before = time.monotonic(), servers.io_counters(node.process.pid)["wchar"]
         write_keys(node, first, end)
         rates.append(round((end - first) / (time.monotonic() - began)))
         if "start" in parts and end in START_AT:
             wait_for_snapshot(node)  # or it would be written twice
-        written_bytes += process_figure(node, "io", "wchar") - before
+        written_bytes += servers.io_counters(node.process.pid)["wchar"] - before
         written.append(round(written_bytes / (end * DATA_BYTES), 1))
         resident.append(resident_bytes(node) // end)
         if "start" in parts and end in START_AT:

@@ -3,9 +3,7 @@
 Time in a header's code counts for the source that has called it, because that is where the optimizer would inline it.
 """
 
-import argparse
 import dataclasses
-import pathlib
 import re
 import subprocess
 import sys
@@ -15,11 +13,11 @@ from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 
 from common_loads import FAMILIES
-from harness import BINARY
+from harness import BINARY, ROOT
 from loads import output_of
 from profile_nodes import PERF_RECORD, check_perf
+from runner import parser_for
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
 SPEEDUP = 6  # about how much faster optimized code runs
 # The processor time that unoptimized sources may add to a load, as a share of what it takes with all optimized.
 ALLOWED = {"standard": 0.02, "types": 0.1, "json": 0.2, "search": 0.2, "tiering": 0.2, "shards": 0.15, "import": 0.2, "simulator": 0.35}
@@ -103,11 +101,7 @@ def choose(profiles: list[Samples]) -> set[str]:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="bench/run hot_sources", description=__doc__)
-    parser.add_argument("--seconds", type=float, default=2, help="for each load")
-    seconds = parser.parse_args().seconds
-    if seconds < 1:
-        parser.error("--seconds takes 1 or more")
+    seconds = parser_for("hot_sources", __doc__, seconds=2, seconds_min=1).parse_args().seconds
     with tempfile.TemporaryDirectory() as folder:
         path = f"{folder}/perf.data"
         check_perf(path)
@@ -115,7 +109,3 @@ def main() -> None:
     lines = ["# The sources that the quick build optimizes. Written by `./dev bench hot_sources`.", *sorted(hot)]
     (ROOT / "cmake/hot_sources.txt").write_text("".join(f"{line}\n" for line in lines))
     print(f"cmake/hot_sources.txt names {len(hot)} sources")
-
-
-if __name__ == "__main__":
-    main()

@@ -8,7 +8,6 @@ from the page cache.
 import argparse
 import contextlib
 import ctypes
-import pathlib
 import shutil
 import socket
 import time
@@ -19,6 +18,7 @@ from harness import Node, bulk
 from loads import Figures, Load, lasting
 from record import command_line, record
 from runner import medians, parser_for
+from servers import io_counters
 from tiering import add_limit_options, kvrocks, limited, limited_node, over, restart, send
 
 ELEMENT_BYTES = 100
@@ -83,18 +83,14 @@ def run(port: int, shape: Shape, template: str, count: int) -> Figures:
     return send(port, Load(template, templates, keys=count, value_bytes=value_bytes), "--key-bytes", shape.name_bytes, *lasting(2))
 
 
-def disk_traffic(pid: int) -> list[int]:
-    figures = dict(line.split(": ") for line in pathlib.Path(f"/proc/{pid}/io").read_text().splitlines())
-    return [int(figures[name]) for name in ("read_bytes", "write_bytes")]
-
-
 def measure(options: argparse.Namespace, node: Node, peer: int | None, shape: Shape, template: str, count: int) -> dict[str, Any]:
-    rounds, requests, traffic = [], 0, [0, 0]
+    rounds, requests, traffic = [], 0, {"read_bytes": 0, "write_bytes": 0}
     for _ in range(options.rounds):
-        before = disk_traffic(node.process.pid)
+        before = io_counters(node.process.pid)
         report = run(node.resp_port, shape, template, count)
         node.client(socket_timeout=600).save()  # so that all changed blocks are counted
-        traffic = [total + after - earlier for total, earlier, after in zip(traffic, before, disk_traffic(node.process.pid))]
+        after = io_counters(node.process.pid)
+        traffic = {name: total + after[name] - before[name] for name, total in traffic.items()}
         requests += int(report["requests"])
         one = {"coterie": report["per_s"]}
         if peer:
@@ -103,7 +99,7 @@ def measure(options: argparse.Namespace, node: Node, peer: int | None, shape: Sh
             one["short"] = run(node.resp_port, shape, template.replace("c#", "short"), count)["per_s"]
         rounds.append(one)
     return {"per_s": round(medians(rounds)["coterie"]), "over_kvrocks": over(rounds, "coterie", "kvrocks"),
-            "over_short": over(rounds, "coterie", "short"), "read_bytes": traffic[0] // requests, "written_bytes": traffic[1] // requests}
+            "over_short": over(rounds, "coterie", "short"), "read_bytes": traffic["read_bytes"] // requests, "written_bytes": traffic["write_bytes"] // requests}
 
 
 def measure_shape(options: argparse.Namespace, name: str) -> None:

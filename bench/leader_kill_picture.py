@@ -8,7 +8,8 @@ import sys
 import time
 
 from failover import Load
-from harness import Cluster, wait_until
+from harness import wait_until
+from servers import started
 
 BIN_S = 0.004
 BEFORE_S, AFTER_S = 0.2, 0.4
@@ -16,19 +17,13 @@ WIDTH, HEIGHT, LEFT, BOTTOM, TOP = 760, 260, 56, 40, 46
 
 
 def measure():
-    cluster = Cluster(3)
-    try:
-        cluster.start()
+    with started() as cluster, Load(cluster.followers()) as load:
         leader = cluster.leader()
-        load = Load([n for n in cluster.nodes if n is not leader])
         wait_until(lambda: load.acknowledged and load.acknowledged[-1] - load.acknowledged[0] > 1, "a second of load")
         killed = time.monotonic()
         leader.kill()
         wait_until(lambda: time.monotonic() > killed + AFTER_S, "some writes after it")
-        load.end()
-        return [t - killed for t in load.acknowledged], load.longest_gap(killed), len(load.errors)
-    finally:
-        cluster.close()
+    return [t - killed for t in load.acknowledged], load.longest_gap(killed), len(load.errors)
 
 
 def draw(times, gap, errors):

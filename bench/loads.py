@@ -2,14 +2,17 @@
 
 import csv
 import json
+import pathlib
 import random
 import resource
 import subprocess
 import sys
+import tempfile
+import time
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from harness import BINARY
+from harness import BINARY, ROOT
 from servers import Server, processor_seconds
 
 KEYS, VALUE_BYTES = 100_000, 64
@@ -79,12 +82,33 @@ DATA_TYPES = [
 ]
 
 
-def output_of(*words: object) -> str:
+def output_of(*words: object, **options: Any) -> str:
     command = [str(word) for word in words]
-    said = subprocess.run(command, capture_output=True, text=True)
+    said = subprocess.run(command, capture_output=True, text=True, **options)
     if said.returncode != 0:
         sys.exit(f"{' '.join(command)}\nended with {said.returncode}: {said.stdout}{said.stderr}")
     return said.stdout
+
+
+def timed_program(*words: object, **options: Any) -> tuple[float, int]:
+    """The seconds, and the peak memory of the largest process in bytes. GNU time measures it, because a child of Python inherits Python's own peak."""
+    with tempfile.NamedTemporaryFile() as report:
+        began = time.monotonic()
+        output_of("/usr/bin/time", "-f", "%M", "-o", report.name, *words, **options)
+        return time.monotonic() - began, 1024 * int(report.read())
+
+
+def built(target: str) -> pathlib.Path:
+    """Builds a program of micro/ beside the server."""
+    build = pathlib.Path(BINARY).parent
+    output_of("cmake", "--build", build, "--target", target)
+    return build / target
+
+
+def cases_of(target: str, *words: object) -> list[dict[str, Any]]:
+    """Runs a program of micro/ that prints a line of JSON for each case."""
+    lines = output_of(built(target), *words, cwd=ROOT).splitlines()
+    return [{name: value for name, value in json.loads(line).items() if name != "bench"} for line in lines]
 
 
 def lasting(seconds: float) -> tuple[str, str]:

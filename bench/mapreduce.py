@@ -11,16 +11,16 @@ import statistics
 import subprocess
 import sys
 import tempfile
-import time
 
 from harness import BINARY
+from loads import timed_program
 from record import append, command_line
 from runner import median_ratio, parser_for, take_turns
+from servers import ENGINES
 from tables import print_figures
 
 HERE = pathlib.Path(__file__).resolve().parent
 WORDS, SUM = (f"mawk -f {shlex.quote(str(HERE.parent / 'examples/mapreduce' / name))}" for name in ("words.awk", "sum.awk"))
-ENGINES = pathlib.Path(os.environ.get("COTERIE_ENGINES", pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache"), "coterie/engines")))
 OURS, OURS_COMBINED, PIPELINE, HADOOP = "coterie mapreduce", "coterie mapreduce, with a combiner", "mapper, sort, reducer", "Hadoop, with a combiner"
 TENTH = "coterie mapreduce, a tenth of the input"
 
@@ -56,16 +56,12 @@ def commands(folder: pathlib.Path, workers: int) -> dict[str, list[str]]:
 
 
 def measure(command: list[str], folder: pathlib.Path) -> tuple[float, int, str]:
-    """The seconds, the peak memory of the largest process, and a digest of the counts. GNU time is small: a child of Python would begin with its size."""
+    """The seconds, the peak memory of the largest process, and a digest of the counts."""
     shutil.rmtree(folder / "out", ignore_errors=True)
     environment = {**{name: value for name, value in os.environ.items() if name != "COTERIE_URL"}, "LC_ALL": "C"}
-    began = time.monotonic()
-    done = subprocess.run(["/usr/bin/time", "-f", "%M", "-o", "peak", *command], cwd=folder, env=environment, capture_output=True, text=True)
-    seconds = time.monotonic() - began
-    if done.returncode != 0:
-        sys.exit(f"{command[0]} has failed:\n{done.stderr[-2000:]}")
+    seconds, memory = timed_program(*command, cwd=folder, env=environment)
     lines = sorted(line for part in folder.glob("out/part-*") for line in part.read_bytes().splitlines(keepends=True))
-    return seconds, int((folder / "peak").read_text()) * 1024, hashlib.sha256(b"".join(lines)).hexdigest()
+    return seconds, memory, hashlib.sha256(b"".join(lines)).hexdigest()
 
 
 def main() -> None:

@@ -8,7 +8,6 @@ return. shrink: resident memory a minute after nine tenths of the keys were dele
 import argparse
 import contextlib
 import itertools
-import shlex
 import shutil
 import statistics
 import subprocess
@@ -19,12 +18,11 @@ import redis
 
 import servers
 from heap_load import SIZES, HeapLoad, send_all
-from harness import BINARY, Cluster, bulk, resident_bytes, wait_until
+from harness import BINARY, MIB, Cluster, bulk, resident_bytes, wait_until
 from record import command_line, record
 from runner import parser_for
-from tiering import add_limit_options
+from tiering import add_limit_options, limited
 
-MIB = 1 << 20
 SAMPLE_DIVISOR = 16
 PATIENCE_S = 300
 
@@ -54,7 +52,7 @@ def limited_cluster(options: argparse.Namespace) -> Iterator[Cluster]:
     with contextlib.closing(Cluster(options.nodes, ["--fsync", "never"], options.shards)) as cluster:
         cluster.client_options = {"socket_timeout": PATIENCE_S}
         for node in cluster.nodes:
-            node.started_by = shlex.split(options.limited_by.format(node=node.number, bytes=limit))
+            node.started_by = limited(options, str(node.number))
         try:
             if cluster.start()[1].client().info("memory")["memory_limit_of_node"] != limit:
                 raise SystemExit("--limited-by does not limit the nodes to --limit")

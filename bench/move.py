@@ -1,14 +1,13 @@
 """Slots move between two groups under load: the longest pause that a client sees, and the bytes a second."""
 
 import contextlib
-import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 import servers
-from harness import Cluster, wait_until
+from harness import Background, Cluster, wait_until
 from record import append, command_line
 from runner import medians, parser_for
 from tables import print_figures
@@ -42,9 +41,8 @@ CASES: dict[str, Callable[[Any, int], None]] = {
 def queue_client(client: Any) -> Iterator[list[float]]:
     """Pushes and pops without a break. The list gets the seconds that each round trip has taken."""
     latencies: list[float] = []
-    stop = threading.Event()
 
-    def work() -> None:
+    def work(stop: threading.Event) -> None:
         while not stop.is_set():
             pipeline = client.pipeline(transaction=False)
             for _ in range(16):
@@ -53,15 +51,8 @@ def queue_client(client: Any) -> Iterator[list[float]]:
             pipeline.execute()
             latencies.append(time.monotonic() - began)
 
-    thread = threading.Thread(target=work)
-    thread.start()
-    try:
+    with Background(work):
         yield latencies
-        if not thread.is_alive():
-            sys.exit("the client has failed")
-    finally:
-        stop.set()
-        thread.join()
 
 
 def move_all(cluster: Cluster, group: int) -> None:

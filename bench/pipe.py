@@ -1,12 +1,11 @@
 """coterie pipe into PostgreSQL beside psql's \\copy of the same rows: rows a second, and the pipe's peak memory."""
 
 import pathlib
-import subprocess
 import sys
-import time
 
 import servers
 from harness import BINARY, Cluster
+from loads import timed_program
 from postgres import Postgres, skip_without_postgres
 from record import append, command_line
 from runner import medians, parser_for
@@ -23,14 +22,8 @@ class Bench:
         self.node, self.server, self.folder = cluster.leader(), server, cluster.directory
 
     def timed(self, *command: str) -> tuple[float, int]:
-        """Seconds, and the peak memory in bytes. GNU time measures it, because a child of Python inherits Python's own peak."""
         self.server.sql("CHECKPOINT")
-        report = self.folder / "memory"
-        began = time.monotonic()
-        done = subprocess.run(["/usr/bin/time", "-f", "%M", "-o", str(report), *command], capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            sys.exit(done.stderr)
-        return time.monotonic() - began, 1024 * int(report.read_text())
+        return timed_program(*command)
 
     def pipe(self, table: str, *flags: str) -> tuple[float, int]:
         return self.timed(BINARY, "pipe", "--to", self.server.url(), "--table", table, *flags)

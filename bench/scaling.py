@@ -3,10 +3,8 @@
 The costs are processor time. Set them so that three nodes agree with `bench/run shards`, with and without pipelines."""
 
 import argparse
-import os
-import pathlib
-import subprocess
 
+from loads import built, output_of
 from record import command_line, record
 
 # In the order of ClientKind in micro/scaling.cc.
@@ -40,13 +38,12 @@ def main() -> None:
     model = {name: given[name.replace("-", "_")] for name in FLAGS}
     if min(given["nodes"]) < 3 or min(model.values()) < 0 or min(model["clients"], model["pipeline"], model["milliseconds"]) < 1:
         parser.error("a cluster has 3 nodes or more, clients, pipelines and the time are 1 or more, and no cost is negative")
-    build = pathlib.Path(os.environ["COTERIE_BINARY"]).parent
-    subprocess.run(["cmake", "--build", str(build), "--target", "scaling_bench"], check=True, stdout=subprocess.DEVNULL)
+    program = built("scaling_bench")
 
     def rate(kind: str, nodes: int, sharded: bool) -> int:
         flags = model | {"nodes": nodes, "sharded": int(sharded), "kind": list(KINDS).index(kind)}
         words = [word for name, value in flags.items() for word in (f"--{name}", str(value))]
-        return int(subprocess.run([str(build / "scaling_bench"), *words], check=True, stdout=subprocess.PIPE).stdout)
+        return int(output_of(program, *words))
 
     for kind in given["kinds"]:
         rates = {nodes: rate(kind, nodes, True) for nodes in given["nodes"]}
@@ -54,7 +51,3 @@ def main() -> None:
         sizes = [{"nodes": nodes, "writes_a_second": writes, "of_linear": round(writes / nodes / (rates[first] / first), 3)}
                  for nodes, writes in rates.items()]
         record("scaling", command_line("scaling"), kind=kind, model=model, one_group=rate(kind, 3, False), sizes=sizes)
-
-
-if __name__ == "__main__":
-    main()

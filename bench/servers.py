@@ -13,6 +13,8 @@ import redis
 
 from harness import BINARY, Cluster, EtcdCluster, RedisServer, free_ports, use_tls, wait_until
 
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
+ENGINES = pathlib.Path(os.environ.get("COTERIE_ENGINES") or CACHE / "coterie/engines")  # where the tiers of tests install other programs
 SYNC_ALWAYS = ("--appendonly", "yes", "--appendfsync", "always")
 Route = Callable[[int], int]  # from a server's port to the one through which the other servers reach it
 
@@ -40,6 +42,10 @@ def cluster_seconds(*clusters: Cluster) -> float:
 
 def resident_bytes_of(pid: int) -> int:
     return int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+
+
+def io_counters(pid: int) -> dict[str, int]:
+    return {name: int(count) for name, count in re.findall(r"(\w+): (\d+)", pathlib.Path(f"/proc/{pid}/io").read_text())}
 
 
 def set_leases(server: Server, leases: bool) -> None:
@@ -113,9 +119,8 @@ def redis_with_tls(stack: ExitStack, certificates: pathlib.Path, *flags: str, pr
 
 def installed_peers() -> dict[str, str]:
     """The programs of Redis and Valkey that `./dev test --tier engines` has installed, and those on the PATH, by names such as "Redis 8.8"."""
-    engines = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "coterie" / "engines"
     peers: dict[str, str] = {}
-    for candidate in (engines / "redis/bin/redis-server", engines / "valkey/bin/valkey-server", "redis-server", "valkey-server"):
+    for candidate in (ENGINES / "redis/bin/redis-server", ENGINES / "valkey/bin/valkey-server", "redis-server", "valkey-server"):
         if program := shutil.which(str(candidate)):
             if found := re.match(r"(\w+) .*v=(\d+\.\d+)", subprocess.run([program, "--version"], capture_output=True, text=True).stdout):
                 peers.setdefault(" ".join(found.groups()), program)
@@ -125,11 +130,6 @@ def installed_peers() -> dict[str, str]:
 def has_tls(program: str) -> bool:
     """Redis and Valkey can be built without it."""
     return b"SSL_CTX_new" in pathlib.Path(program).read_bytes()
-
-
-def redis_wait(stack: ExitStack) -> Server:
-    """A write is in three memories, and on no disk."""
-    return redis_with_replicas(stack, "WAIT 2 0")
 
 
 def redis_on_two_disks(stack: ExitStack, program: str, route: Route = int) -> Server:

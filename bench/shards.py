@@ -10,7 +10,7 @@ import time
 
 import servers
 from loads import LOADS, Figures, Load, coterie_bench, lasting, output_of, redis_benchmark
-from harness import Cluster, Node, free_ports, metrics, wait_until
+from harness import Cluster, Node, metrics, open_cluster_ports, wait_until
 from record import append, command_line
 from runner import median_ratio, medians, parser_for, take_turns
 from servers import cluster_seconds, processor_seconds, resident_bytes_of
@@ -28,12 +28,8 @@ PLAIN_LOADS = [LOADS[name] for name in ("get", "set", "set-pipelined", "set-grou
 def started(stack: contextlib.ExitStack, nodes: int, groups: int) -> tuple[Cluster, int]:
     """The cluster, and a port for clients that route directly."""
     cluster = servers.new_cluster(stack, nodes=nodes, shards=groups)
-    ports = free_ports(nodes)
-    for node, port in zip(cluster.nodes, ports):
-        node.flags = ["--cluster-port", str(port)]
+    ports = open_cluster_ports(cluster)
     cluster.start()
-    if groups:
-        wait_until(lambda: all(group["leader"] == group["nodes"][0] for group in cluster[1].shard_list()["groups"]), "the preferred leaders")
     return cluster, ports[0] if groups else cluster.leader().resp_port
 
 
@@ -70,8 +66,7 @@ def processor_times(arguments: argparse.Namespace) -> dict[str, Figures]:
         count, nodes, groups = SHAPES[shape]
         with contextlib.ExitStack() as stack:
             clusters = dict(started(stack, nodes, groups) for _ in range(count))
-            times = {load.title: microseconds_a_request(clusters, load, arguments) for load in DIRECT_LOADS}
-        return times
+            return {load.title: microseconds_a_request(clusters, load, arguments) for load in DIRECT_LOADS}
 
     rounds = take_turns(turn, SHAPES, arguments.rounds, alternate=False)
     results = {}

@@ -1,27 +1,22 @@
 """The simulator on one core, medians of the rounds: whole clusters as `coterie sim` runs them, and events a second of smaller cases."""
 
-import argparse
 import json
-import os
 import pathlib
 import statistics
-import subprocess
-import sys
 import tempfile
 from typing import Any
 
+from harness import BINARY
+from loads import cases_of, output_of
 from record import command_line, record
-
-ROOT = pathlib.Path(__file__).parent.parent
+from runner import parser_for, take_turns
 
 
 def campaign(binary: pathlib.Path, seeds: str) -> dict[str, Any]:
     """The totals of a campaign, which are the last line of its results."""
     with tempfile.TemporaryDirectory() as directory:
         results = pathlib.Path(directory) / "results.jsonl"
-        ran = subprocess.run([str(binary), "sim", "--seeds", seeds, "--results", str(results)], capture_output=True, text=True)
-        if ran.returncode != 0:
-            sys.exit(f"{binary} sim --seeds {seeds} failed:\n{ran.stdout}{ran.stderr}")
+        output_of(binary, "sim", "--seeds", seeds, "--results", results)
         totals: dict[str, Any] = json.loads(results.read_text().splitlines()[-1])
         return totals
 
@@ -35,38 +30,20 @@ def speed(rounds: list[dict[str, Any]]) -> dict[str, object]:
 
 
 def whole_clusters(binaries: dict[str, pathlib.Path], seeds: str, rounds: int) -> dict[str, object]:
-    turns = [{name: campaign(binary, seeds) for name, binary in binaries.items()} for _ in range(rounds)]
-    return {name: speed([turn[name] for turn in turns]) for name in binaries}
-
-
-def smaller_cases(build: pathlib.Path, only: str, rounds: int) -> list[dict[str, Any]]:
-    subprocess.run(["cmake", "--build", str(build), "--target", "simulator_bench"], check=True, stdout=subprocess.DEVNULL)
-    out = subprocess.run([str(build / "simulator_bench"), "--rounds", str(rounds), "--only", only],
-                         check=True, stdout=subprocess.PIPE, text=True, cwd=ROOT).stdout
-    cases = [json.loads(line) for line in out.splitlines()]
-    for case in cases:
-        case.pop("bench")
-    return cases
+    turns = take_turns(lambda name: campaign(binaries[name], seeds), binaries, rounds, alternate=False)
+    return {name: speed(totals) for name, totals in turns.items()}
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=5)
+    parser = parser_for("simulator", __doc__, rounds=5)
     parser.add_argument("--only", default="", help="`clusters`, or the smaller cases whose names contain it")
     parser.add_argument("--seeds", default="1..20", metavar="A..B", help="of the whole clusters; seeds differ widely in cost")
     parser.add_argument("--against", type=pathlib.Path, metavar="BINARY", help="another `coterie`, which runs the same seeds in turns")
     given = parser.parse_args()
-    if given.rounds < 1:
-        parser.error("--rounds takes 1 or more")
-    binary = pathlib.Path(os.environ["COTERIE_BINARY"])
     figures: dict[str, object] = {}
     if given.only in ("", "clusters"):
-        binaries = {"clusters": binary} | ({"against": given.against.resolve()} if given.against else {})
+        binaries = {"clusters": pathlib.Path(BINARY)} | ({"against": given.against.resolve()} if given.against else {})
         figures = {"seeds": given.seeds, **whole_clusters(binaries, given.seeds, given.rounds)}
     if given.only != "clusters":
-        figures["cases"] = smaller_cases(binary.parent, given.only, given.rounds)
+        figures["cases"] = cases_of("simulator_bench", "--rounds", given.rounds, "--only", given.only)
     record("simulator", command_line("simulator"), **figures)
-
-
-if __name__ == "__main__":
-    main()

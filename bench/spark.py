@@ -7,34 +7,20 @@ are medians of the rounds, and a ratio is the median of the rounds' ratios.
 import argparse
 import importlib.util
 import os
-import pathlib
 import statistics
 import sys
-from contextlib import ExitStack
 
 import servers
+from harness import ROOT
 from record import append, command_line
+from runner import medians, parser_for, within
 from tables import print_table
-
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-
-
-def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="bench/run spark", description=__doc__)
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--keys", type=int, default=100_000, help="the number of points, and of interactions")
-    parser.add_argument("--iterations", type=int, default=10)
-    arguments = parser.parse_args()
-    if min(arguments.rounds, arguments.keys, arguments.iterations) < 1:
-        parser.error("--rounds, --keys and --iterations take 1 or more")
-    return arguments
 
 
 def find_spark() -> None:
     """Goes on in the Python of the data tier if this one lacks PySpark."""
     if importlib.util.find_spec("pyspark") is None:
-        cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
-        python = pathlib.Path(os.environ.get("COTERIE_ENGINES") or cache / "coterie/engines") / "data/bin/python"
+        python = servers.ENGINES / "data/bin/python"
         if not python.exists() or python.samefile(sys.executable):
             sys.exit("PySpark is missing: ./dev test --tier data installs it")
         os.execv(python, [str(python), *sys.argv])
@@ -66,11 +52,14 @@ def measure(url: str, arguments: argparse.Namespace) -> list[dict[str, float]]:
 
 
 def main() -> None:
-    arguments = parse_arguments()
+    parser = parser_for("spark", __doc__, rounds=3)
+    parser.add_argument("--keys", type=within(int, 1), default=100_000, help="the number of points, and of interactions")
+    parser.add_argument("--iterations", type=within(int, 1), default=10)
+    arguments = parser.parse_args()
     find_spark()
-    with ExitStack() as stack:
-        rounds = measure(f"redis://127.0.0.1:{servers.coterie(stack).leader_port()}", arguments)
-    figures = {name: statistics.median(one[name] for one in rounds) for name in rounds[0]}
+    with servers.started() as cluster:
+        rounds = measure(cluster.leader().url(), arguments)
+    figures = medians(rounds)
     table = [["job", "slower", "quicker", "ratio (least, most)"]]
     for job, slower, quicker in (f"k-means, {arguments.iterations} iterations", "uncached", "cached"), ("totals", "scan", "counters"):
         ratios = [one[f"{slower}_s"] / one[f"{quicker}_s"] for one in rounds]
