@@ -99,7 +99,8 @@ def measure(options: argparse.Namespace, node: Node, peer: int | None, shape: Sh
             one["short"] = run(node.resp_port, shape, template.replace("c#", "short"), count)["per_s"]
         rounds.append(one)
     return {"per_s": round(medians(rounds)["coterie"]), "over_kvrocks": over(rounds, "coterie", "kvrocks"),
-            "over_short": over(rounds, "coterie", "short"), "read_bytes": traffic["read_bytes"] // requests, "written_bytes": traffic["write_bytes"] // requests}
+            "over_short": over(rounds, "coterie", "short"),
+            "read_bytes": traffic["read_bytes"] // requests, "written_bytes": traffic["write_bytes"] // requests}
 
 
 def measure_shape(options: argparse.Namespace, name: str) -> None:
