@@ -8,7 +8,7 @@ import subprocess
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest, RedisServer, run_program, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, RedisServer, as_dict, run_program, wait_until
 
 FAR_MS = 4_000_000_000_000
 APPEND_ONLY = ["--appendonly", "yes", "--appendfsync", "always"]
@@ -40,7 +40,7 @@ def contents(client, databases=(0, 15)):
     """All keys with their values and whether they expire."""
 
     def stream(key):
-        groups = [dict(zip(one[::2], one[1::2])) for one in client.execute_command("XINFO", "GROUPS", key)]
+        groups = [as_dict(one) for one in client.execute_command("XINFO", "GROUPS", key)]
         pending = [[entry[:2] for entry in client.execute_command("XPENDING", key, group[b"name"], "-", "+", 10_000)] for group in groups]
         return client.execute_command("XRANGE", key, "-", "+"), [(group[b"name"], group[b"last-delivered-id"]) for group in groups], pending
 
@@ -143,8 +143,7 @@ class ImportTest(ClusterTest):
     def export(self, node, *flags):
         """Runs the redis-cli that belongs to the server program."""
         program = self.program.replace("-server", "-cli")
-        with contextlib.suppress(FileNotFoundError):
-            (self.folder / "export.rdb").unlink()
+        (self.folder / "export.rdb").unlink(missing_ok=True)
         return run_program(program, "-p", node.resp_port, *(flags or ["--rdb"]), self.folder / "export.rdb")
 
     def open_export(self):

@@ -11,7 +11,7 @@ import subprocess
 
 import redis
 
-from harness import BINARY, PATIENCE_S, Authority, Background, ClusterTest, coterie, fencing_token, files_below, long_test, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, coterie, fencing_token, files_below, long_test, serve_mutual_tls, wait_until
 
 
 def url(node, login=""):
@@ -31,10 +31,8 @@ class Backups(ClusterTest):
         self.client.mset({f"key{i}": i for i in range(20)})
 
     def coterie(self, *words, code=0, says="", **how):
-        done = coterie(*words, text=False, **how)
-        said = (done.stdout + done.stderr).decode(errors="replace")
-        self.assertEqual(done.returncode, code, said)
-        self.assertIn(says, said)
+        done = coterie(*words, text=False, code=code, **how)
+        self.assertIn(says, (done.stdout + done.stderr).decode(errors="replace"))
         return json.loads(done.stdout) if "--json" in words else done.stdout
 
     def back_up(self, *words, **expected):
@@ -52,11 +50,9 @@ class Backups(ClusterTest):
         return self.spawn(BINARY, *words, **{"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL, **how})
 
     def continuous(self, *words):
-        """Returns the process when it has recorded its first round. What it says is in the file `log`."""
-        log = self.folder / "backup.log"
-        with log.open("wb") as stderr:
-            backup = self.in_background("backup", "--url", url(self.node), "--to", self.place, "--continuous", "--interval", "50ms", *words, stderr=stderr)
-        backup.log = log
+        """Returns the process when it has recorded its first round."""
+        backup = self.spawn(BINARY, "backup", "--url", url(self.node), "--to", self.place, "--continuous", "--interval", "50ms", *words,
+                            log=self.folder / "backup.log")
         wait_until(lambda: all("backup_last_time" in node.client().info("persistence") for node in self.old.nodes), "the first round")
         return backup
 
@@ -79,8 +75,7 @@ class Backups(ClusterTest):
         self.assertEqual(self.back_up()["snapshots"], 1)
         self.client.hset("hash", mapping={"a": 1})
         self.client.xadd("stream", {"a": 1})
-        blocked = self.node.client().connection_pool.get_connection("BLPOP")
-        blocked.send_command("BLPOP", "queue", 0)
+        self.begin_request(self.node, "BLPOP", "queue", 0)
         wait_until(lambda: self.client.info("clients")["blocked_clients"] == 1, "a blocked client")
         before = contents(self.node)
         self.client.pipeline().set("last", 1).flushall().execute()
@@ -122,8 +117,7 @@ class Backups(ClusterTest):
         applied = self.old[2].status()["applied"]
         wait_until(lambda: self.last_index() >= applied, "the log from another node")
         client.set("moment", "last")
-        backup.send_signal(signal.SIGTERM)
-        self.assertEqual(backup.wait(PATIENCE_S), 0)
+        self.assert_terminates(backup)
         self.assertEqual(len(self.verify()["chains"]), 1)
         self.assertEqual(self.restored("--at", at.isoformat())[1].client().get("moment"), "before")
         self.assertEqual(self.restored()[1].client().get("moment"), "last")
@@ -143,17 +137,14 @@ class Backups(ClusterTest):
         wait_until(lambda: self.last_index() >= applied, "the backup to have seen the new member")
         new.remove(new[1], at=joined)
         joined.client().set("after", "the removal")
-        backup.send_signal(signal.SIGTERM)
-        self.assertEqual(backup.wait(PATIENCE_S), 0)
+        self.assert_terminates(backup)
         self.assertEqual(self.verify()["chains"][-1]["keys"], 21)
 
     @long_test
     def test_a_backup_over_tls_reads_a_drained_node_and_then_another(self):
         self.old = self.cluster(3, start=False)
-        self.node, self.place, authority = self.old[1], self.old.directory / "backup", Authority(self.old.directory)
-        caller = authority.issue("caller", names=())
-        self.old.flags = [*authority.issue("server").flags(), "--tls-ca-cert-file", str(authority.certificate), "--tls-auth-clients", "yes"]
-        self.old.connect_with_tls(authority, caller)
+        self.node, self.place = self.old[1], self.old.directory / "backup"
+        authority, caller = serve_mutual_tls(self.old, "--tls-auth-clients", "yes")
         client = self.old.start()[2].client()
         client.mset({f"large{i}": os.urandom(100_000) for i in range(30)})
         login = ["--url", self.node.url(), "--cacert", authority.certificate, "--cert", caller.certificate, "--key", caller.key]
@@ -168,15 +159,12 @@ class Backups(ClusterTest):
         self.assertTrue(self.node.status()["draining"])
         self.assertEqual(self.node.terminate(), 0)
         client.set("after", "the stop")
-        backup.send_signal(signal.SIGTERM)
-        self.assertEqual(backup.wait(PATIENCE_S), 0)
+        self.assert_terminates(backup)
         self.assertEqual(contents(self.restored(flags=["--drop-safeguards", "client_tls,client_certificates"])[1]), contents(self.old[2]))
 
     def test_a_missing_client_certificate_is_not_worth_another_try(self):
         cluster = self.cluster(1, start=False)
-        authority = Authority(cluster.directory)
-        cluster.flags = [*authority.issue("server").flags(), "--tls-ca-cert-file", str(authority.certificate), "--tls-auth-clients", "yes"]
-        cluster.connect_with_tls(authority, authority.issue("caller", names=()))
+        authority, _ = serve_mutual_tls(cluster, "--tls-auth-clients", "yes")
         address = cluster.start()[1].url()
         for command in (["backup", "--to", cluster.directory / "backup"], ["import", "--from", address, "--patience", 1]):
             for login in ("", "user:password@"):
@@ -190,11 +178,10 @@ class Backups(ClusterTest):
         rehearsal[1].resp_port = self.node.resp_port
         self.old.kill_all()
         stranger = rehearsal.start()[1].status()["cluster"]
-        wait_until(lambda: stranger in backup.log.read_text(), "the backup to meet the other cluster")
+        wait_until(lambda: stranger in backup.said(), "the backup to meet the other cluster")
         self.old.wait_ready([self.old[2].start(), self.old[3].start()])
         self.old[2].client().set("after", "the outage")
-        backup.send_signal(signal.SIGTERM)
-        self.assertEqual(backup.wait(PATIENCE_S), 0, backup.log.read_text())
+        self.assert_terminates(backup)
         self.assertEqual(self.restore("--json")["keys"], 21)
         again = self.back_up("--url", url(self.old[2]), "--verify", says="is passed over")
         self.assertEqual(again["cluster"], self.old[2].status()["cluster"])
@@ -255,7 +242,7 @@ class Backups(ClusterTest):
         old_key = key.read_text()
         self.key_file("key")
         backup.send_signal(signal.SIGHUP)
-        wait_until(lambda: "keeps the key that it has" in backup.log.read_text(), "a key without the previous one to be refused")
+        wait_until(lambda: "keeps the key that it has" in backup.said(), "a key without the previous one to be refused")
         key.write_text(key.read_text() + old_key)
         backup.send_signal(signal.SIGHUP)
         wait_until(lambda: len({chain["key"] for chain in self.chains()}) == 2, "a chain under the new key")
@@ -265,7 +252,7 @@ class Backups(ClusterTest):
         wait_until(lambda: self.last_index() >= applied, "the log under the new password")
         change_password("third", in_file="second")
         self.assertEqual(backup.wait(PATIENCE_S), 1)
-        self.assertIn("WRONGPASS", backup.log.read_text())
+        self.assertIn("WRONGPASS", backup.said())
         self.assertEqual(self.verify("--key-file", key)["chains"][-1]["keys"], 21)
 
     def test_a_chain_that_is_being_removed_does_not_fail_a_search(self):
@@ -346,8 +333,7 @@ class Backups(ClusterTest):
         for stored in [piped, *files_below(self.place).values(), *files_below(new[1].data).values()]:
             self.assertNotIn(b"very secret", stored)
         with open("/dev/full", "wb") as full:
-            failed = subprocess.run([BINARY, "backup", "--url", url(self.node), "--to", "-"], stdout=full, stderr=subprocess.PIPE)
-        self.assertEqual(failed.returncode, 73, failed.stderr)
+            coterie("backup", "--url", url(self.node), "--to", "-", stdout=full, code=73)
 
     def test_flags_that_would_do_something_else_than_was_meant_are_refused(self):
         self.begin()

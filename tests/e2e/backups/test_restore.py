@@ -4,11 +4,7 @@ import shutil
 
 import redis
 
-from harness import ClusterTest, coterie, wait_until
-
-
-def take_lock(node):
-    return node.client().execute_command("SET", "lock", "owner", "TOKEN", get=True)
+from harness import ClusterTest, coterie, fencing_token, wait_until
 
 
 def back_up(node):
@@ -28,16 +24,15 @@ class Restore(ClusterTest):
     def test_tokens_rise_when_one_backup_is_recovered_twice(self):
         cluster = self.cluster(1)
         node = cluster[1]
-        take_lock(node)
+        fencing_token(node.client())
         backup = back_up(node)
         for _ in range(2):
-            old = max(take_lock(node) for _ in range(100))
+            old = max(fencing_token(node.client()) for _ in range(100))
             node.terminate()
             put_back(node, backup)
             coterie("recover", "--data", node.data, "--accept-loss", code=0)
-            node.start()
-            cluster.wait_ready()
-            new = take_lock(node)
+            cluster.start()
+            new = fencing_token(node.client())
             self.assertTrue(old < new < 2 ** 53, (old, new))
             node.client().execute_command("FENCE", "resource", new, "SET", "by", "new")
             with self.assertRaisesRegex(redis.ResponseError, "STALETOKEN"):

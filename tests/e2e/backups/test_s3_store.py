@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from aws_mock import BUCKET, PAGE, Aws
-from harness import BINARY, CLOCK_SHIM, PATIENCE_S, ClusterTest, coterie, long_test, wait_until
+from harness import BINARY, CLOCK_SHIM, ClusterTest, coterie, long_test, wait_until
 
 PLACE = f"s3://{BUCKET}/db"
 
@@ -56,8 +56,7 @@ class S3(ClusterTest):
             used = set(self.aws.secrets)
             renew()
             self.aws.expired |= used
-        backup.terminate()
-        self.assertEqual(backup.wait(PATIENCE_S), 0)
+        self.assert_terminates(backup)
         self.coterie("backup", "verify", "--from", PLACE)
 
     def test_a_key_comes_back_into_the_running_cluster(self):

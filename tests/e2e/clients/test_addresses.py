@@ -2,21 +2,16 @@
 
 import redis.sentinel
 
-from harness import ClusterTest, Forwarder, wait_until
+from harness import ClusterTest, wait_until
 
 
 class Addresses(ClusterTest):
-    def forwarded(self, port):
-        forwarder = Forwarder(port)
-        self.addCleanup(forwarder.close)
-        return forwarder.port
-
     def test_a_cluster_behind_address_translation(self):
         cluster = self.cluster(flags=["--personality", "sentinel"], start=False)
         inner = {node: node.peer_port for node in cluster.nodes}
-        outer = {node: self.forwarded(node.resp_port) for node in cluster.nodes}
+        outer = {node: self.forwarder(node.resp_port).port for node in cluster.nodes}
         for node in cluster.nodes:
-            node.peer_port = self.forwarded(inner[node])  # what --cluster names, and no node could bind
+            node.peer_port = self.forwarder(inner[node]).port  # what --cluster names, and no node could bind
         for node in cluster.nodes:
             node.start("--peer-listen", f"127.0.0.1:{inner[node]}", "--announce", f"localhost:{outer[node]}", "--announce-http", "localhost")
         cluster.wait_ready()

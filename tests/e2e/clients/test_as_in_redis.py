@@ -57,8 +57,7 @@ class AsInRedis(ClusterTest):
     def test_a_consumer_whose_stream_goes_gets_the_usual_errors(self):
         node = self.cluster(1)[1]
         client = node.client()
-        consumer = client.connection_pool.get_connection("XREADGROUP")
-        self.addCleanup(consumer.disconnect)
+        consumer = self.begin_request(node)
         for words, error in ((["DEL", "s"], "^NOGROUP"), (["SET", "s", "text"], "^WRONGTYPE")):
             client.xgroup_create("s", "g", mkstream=True)
             consumer.send_command("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", "s", ">")

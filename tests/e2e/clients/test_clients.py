@@ -1,18 +1,15 @@
 """What people will do first: redis-cli and redis-py, RESP2 and RESP3, a password, pub/sub on every node, health pages."""
 
 import json
-import urllib.error
-import urllib.request
 
 import redis
 
-from harness import PATIENCE_S, Background, ClusterTest, run_program, wait_until
+from harness import PATIENCE_S, ClusterTest, Counting, get, run_program, wait_until
 
 
 class Clients(ClusterTest):
     def cli(self, node, *words, more=()):
-        ran = run_program("redis-cli", "-p", node.resp_port, *more, *words)
-        return ran.stdout.strip()
+        return run_program("redis-cli", "-p", node.resp_port, *more, *words).stdout.strip()
 
     def test_redis_cli_on_every_node(self):
         cluster = self.cluster()
@@ -65,16 +62,13 @@ class Clients(ClusterTest):
 
     def test_publish_reaches_subscribers_of_every_node(self):
         cluster = self.cluster()
-        heard = []
         subscribers = [node.client().pubsub(ignore_subscribe_messages=True) for node in cluster.nodes]
         for subscriber in subscribers:
             subscriber.subscribe("news")
             subscriber.get_message(timeout=PATIENCE_S)
         cluster[1].client().publish("news", "System update available")
         for subscriber in subscribers:
-            message = wait_until(lambda s=subscriber: s.get_message(timeout=1), "the message")
-            heard.append(message["data"])
-        self.assertEqual(heard, ["System update available"] * 3)
+            self.assertEqual(wait_until(lambda: subscriber.get_message(timeout=1), "the message")["data"], "System update available")
 
     def test_a_password(self):
         cluster = self.cluster(1, flags=["--requirepass", "secret"])
@@ -87,39 +81,20 @@ class Clients(ClusterTest):
         self.assertEqual(self.cli(node, "GET", "x", more=["-a", "secret", "--no-auth-warning", "-3"]), "1")
 
     def test_health_pages(self):
-        cluster = self.cluster()
-        node = cluster[1]
-
-        def page(path):
-            with urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}{path}", timeout=PATIENCE_S) as answer:
-                return answer.status, answer.read().decode()
-
-        self.assertEqual(page("/healthz")[0], 200)
-        self.assertEqual(page("/readyz")[0], 200)
-        status = json.loads(page("/status.json")[1])
-        self.assertEqual(status["id"], 1)
-        with self.assertRaises(urllib.error.HTTPError):
-            page("/nothing")
-        for other in cluster.nodes[1:]:
+        node, *others = self.cluster().nodes
+        self.assertEqual([get(node, path)[0] for path in ("/healthz", "/readyz", "/nothing")], [200, 200, 404])
+        self.assertEqual(json.loads(get(node, "/status.json")[1])["id"], 1)
+        for other in others:
             other.kill()
         wait_until(lambda: not node.ready(), "the node to say that it is not ready")
-        self.assertEqual(page("/healthz")[0], 200)
+        self.assertEqual(get(node, "/healthz")[0], 200)
 
     def test_term_hands_over_and_ends_with_zero(self):
         cluster = self.cluster()
-        leader = cluster.leader()
-        survivors = [n for n in cluster.nodes if n is not leader]
-        failures = []
-
-        def write(stop):
-            client = survivors[0].client(retry=None)
-            while not stop.is_set():
-                client.incr("n")
-
-        with Background(write):
-            wait_until(lambda: int(survivors[1].client().get("n") or 0) > 50, "writes")
+        leader, (writer, reader) = cluster.leader(), cluster.followers()
+        with Counting(writer.client(retry=None)) as counting:
+            counting.wait_for_more(51)
             self.assertEqual(leader.terminate(), 0)
-            before = int(survivors[1].client().get("n"))
-            wait_until(lambda: int(survivors[1].client().get("n")) > before + 50, "writes to go on")
-        self.assertEqual(failures, [])
+            counting.wait_for_more(51)
+        self.assertEqual(int(reader.client().get("count")), counting.count)
         self.assertIn("hands leadership over", leader.log_text())

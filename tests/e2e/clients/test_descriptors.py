@@ -3,36 +3,23 @@
 import contextlib
 import json
 import os
-import socket
-import urllib.request
 
-from harness import PATIENCE_S, ClusterTest, long_test, wait_until
+from harness import ClusterTest, Wire, get, long_test, wait_until
 
-REFUSED = b"-ERR max number of clients reached\r\n"
+REFUSED = "-ERR max number of clients reached"
 
 
 class Descriptors(ClusterTest):
     def connections(self, port, count):
-        """That many sockets, which stay open until the test ends."""
-        made = []
-        for _ in range(count):
-            one = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S)
-            self.addCleanup(one.close)
-            made.append(one)
-        return made
+        """That many, which stay open until the test ends."""
+        return [self.enterContext(Wire(port)) for _ in range(count)]
 
-    def pinged(self, sockets):
+    def pinged(self, wires):
         """What each hears when it says PING. Those that are refused have been told so, and then closed."""
-        heard = []
-        for one in sockets:
+        for wire in wires:
             with contextlib.suppress(ConnectionError):
-                one.sendall(b"PING\r\n")
-            line = b""
-            with contextlib.suppress(ConnectionError):
-                while not line.endswith(b"\n") and (more := one.recv(100)):
-                    line += more
-            heard.append(line)
-        return heard
+                wire.write(b"PING\r\n")
+        return [wire.line() for wire in wires]
 
     @long_test
     def test_more_clients_than_the_limit_stop_neither_log_nor_snapshots_nor_peers(self):
@@ -48,9 +35,9 @@ class Descriptors(ClusterTest):
 
         for node in cluster.nodes:
             heard = self.pinged(self.connections(node.resp_port, files))
-            self.assertEqual(set(heard), {b"+PONG\r\n", REFUSED})
-            self.assertGreaterEqual(heard.count(b"+PONG\r\n"), most - 10)
-            self.assertLessEqual(heard.count(b"+PONG\r\n"), most)
+            self.assertEqual(set(heard), {"+PONG", REFUSED})
+            self.assertGreaterEqual(heard.count("+PONG"), most - 10)
+            self.assertLessEqual(heard.count("+PONG"), most)
             self.connections(node.http_port, files)
             self.connections(node.peer_port, files)
         self.assertGreater(writer.info("stats")["rejected_connections"], 0)
@@ -72,8 +59,7 @@ class Descriptors(ClusterTest):
 
     def status(self, node):
         """By HTTP: the node's clients are all there may be."""
-        with urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/status.json", timeout=PATIENCE_S) as answer:
-            return json.load(answer)
+        return json.loads(get(node, "/status.json")[1])
 
     def test_the_soft_limit_is_raised(self):
         cluster = self.cluster(1, started_by=["prlimit", "--nofile=100:11000"])
@@ -83,10 +69,8 @@ class Descriptors(ClusterTest):
     def test_fewer_can_be_asked_for(self):
         cluster = self.cluster(1, flags=["--maxclients", "3"])
         heard = self.pinged(self.connections(cluster[1].resp_port, 5))
-        self.assertEqual(heard, [b"+PONG\r\n"] * 3 + [REFUSED] * 2)
+        self.assertEqual(heard, ["+PONG"] * 3 + [REFUSED] * 2)
 
     def test_a_limit_that_is_too_low_for_the_log_is_refused_at_the_start(self):
-        cluster = self.cluster(1, start=False, started_by=["prlimit", "--nofile=30"])
-        cluster[1].start()
-        self.assertEqual(cluster[1].wait_exit(), 78)
-        self.assertIn("ulimit -n 1024", cluster[1].log_text())
+        node = self.cluster(1, start=False, started_by=["prlimit", "--nofile=30"])[1]
+        self.assert_exits(node.start(), 78, "ulimit -n 1024")

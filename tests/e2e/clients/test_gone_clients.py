@@ -1,8 +1,10 @@
 """A blocked client that is gone takes nothing: every pushed element is delivered, or is still there."""
 
+import contextlib
+
 import redis
 
-from harness import PATIENCE_S, Background, ClusterTest, in_threads, long_test, usual_elections, wait_until
+from harness import Background, ClusterTest, in_threads, long_test, usual_elections, wait_for_growth, wait_until
 
 # How a client waits, how an element is added, and how those that are left are counted.
 KINDS = [
@@ -18,17 +20,11 @@ KINDS = [
 class GoneClients(ClusterTest):
     shards = 0
 
-    def wait_at(self, node, command, **login):
-        connection = redis.Connection(host="127.0.0.1", port=node.resp_port, socket_timeout=PATIENCE_S, decode_responses=True, **login)
-        self.addCleanup(connection.disconnect)
-        connection.send_command(*command)
-        return connection
-
     def wait_in_every_way(self, node, producer, **login):
         producer.flushall()
         producer.xgroup_create("stream", "g", "$", mkstream=True)
         for wait, _, _ in KINDS:
-            self.wait_at(node, wait, **login)
+            self.begin_request(node, *wait, **login)
         wait_until(lambda: node.blocked_clients() == len(KINDS), "the workers to wait")
         # The requests of a node are applied in order, so the workers are in line after this.
         node.client().mset({key: 1 for key in "uvwxyz"})
@@ -59,18 +55,16 @@ class GoneClients(ClusterTest):
     def test_the_job_of_a_frozen_node_goes_to_the_next_worker(self):
         cluster = self.cluster(shards=self.shards)
         frozen, healthy = cluster.followers()
-        first = self.wait_at(frozen, ["BRPOP", "jobs", 0])
+        first = self.begin_request(frozen, "BRPOP", "jobs", 0)
         wait_until(lambda: frozen.blocked_clients() == 1, "the first worker to wait")
         frozen.client().set("{jobs}mark", 1)
-        second = self.wait_at(healthy, ["BRPOP", "jobs", 0])
+        second = self.begin_request(healthy, "BRPOP", "jobs", 0)
         wait_until(lambda: healthy.blocked_clients() == 1, "the second worker to wait")
         producer = cluster.leader().client()
         frozen.pause()
-        try:
-            producer.lpush("jobs", "one")
-            self.assertEqual(second.read_response(), ["jobs", "one"])
-        finally:
-            frozen.resume()
+        producer.lpush("jobs", "one")
+        self.assertEqual(second.read_response(), ["jobs", "one"])
+        frozen.resume()
         producer.lpush("jobs", "two")
         self.assertEqual(first.read_response(), ["jobs", "two"])
 
@@ -88,16 +82,13 @@ class GoneClients(ClusterTest):
 
         def work(_):
             client = home.client(retry=None)
-            try:
+            with contextlib.suppress(redis.RedisError):
                 while True:
                     taken.append(client.brpop("jobs")[1])
-            except redis.RedisError:
-                return
 
         for _ in range(3):
-            goal = len(taken) + 200
             with Background(produce), Background(lambda _: in_threads(20, work)):
-                wait_until(lambda: len(taken) >= goal, "the workers to be busy")
+                wait_for_growth(taken, 200, "the workers to be busy")
                 self.assertEqual(home.terminate(), 0)
             home.start()
             cluster.wait_ready()

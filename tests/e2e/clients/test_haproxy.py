@@ -27,9 +27,7 @@ class HAProxy(ClusterTest):
             example = example.replace(address, f"127.0.0.1:{node.resp_port} port {node.http_port}")
         path = cluster.directory / "haproxy.cfg"
         path.write_text(example)
-        process = subprocess.Popen(["haproxy", "-f", str(path)], stderr=subprocess.DEVNULL)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.terminate)
+        self.spawn("haproxy", "-f", path, stderr=subprocess.DEVNULL)
         wait_until(lambda: redis.Redis(port=port).ping(), "HAProxy to serve")
         return port
 

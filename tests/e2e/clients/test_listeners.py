@@ -16,20 +16,8 @@ class Listeners(ClusterTest):
         leader, (follower, behind) = cluster.leader(), cluster.followers()
         listeners = [self.listener(behind, *request) for request in (*REQUESTS, ("MONITOR",))]
         other, elsewhere = self.listener(behind, "PING"), self.listener(follower, "SUBSCRIBE", "news")
-        behind.pause()
-        leader.client().set("filler", bytes(9 << 20))  # more than is sent ahead to a node that does not answer
-        leader.client().publish("news", "skipped")
-        published_at = leader.status()["commit"]
-        leader.client().set("filler", bytes(9 << 20))  # more than the log keeps behind a snapshot
-
-        def compacted(node):
-            node.client().set("filler", "")
-            node.client().save()
-            return node.status()["first"] > published_at
-
-        wait_until(lambda: compacted(leader) and compacted(follower), "the message to leave the logs", step_s=0.1)
-        behind.resume()
-        behind.wait_logged("is installed")
+        with cluster.hidden_from(behind):
+            leader.client().publish("news", "skipped")
         self.assertEqual(other.ask("GET", "filler"), "")
         self.assertEqual(other.ask("PING"), "+PONG")
         leader.client().pipeline().publish("news", "later").execute_command("SPUBLISH", "news", "later").set("later", 1).execute()

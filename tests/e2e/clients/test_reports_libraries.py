@@ -4,7 +4,7 @@ Each names its thread (repository and number on GitHub).
 """
 
 import contextlib
-import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import redis
 
@@ -54,22 +54,13 @@ def goes_on_after_its_connection_was_killed(client):
     """celery/celery 9054: a consumer that was cut off connects again, and nothing was taken in its name."""
     other = redis.Redis(port=client.connection_pool.connection_kwargs["port"])
     consumer = client.client_id()
-    outcome = []
-
-    def consume():
-        try:
-            client.brpop("tasks", timeout=30)
-        except redis.ConnectionError:
-            outcome.append("cut off")
-
-    thread = threading.Thread(target=consume)
-    thread.start()
-    wait_until(lambda: other.info("clients")["blocked_clients"] == 1, "the consumer to wait")
-    other.client_kill_filter(_id=consumer)
-    thread.join()
+    with ThreadPoolExecutor() as pool:
+        consuming = pool.submit(client.brpop, "tasks", timeout=30)
+        wait_until(lambda: other.info("clients")["blocked_clients"] == 1, "the consumer to wait")
+        other.client_kill_filter(_id=consumer)
     other.rpush("tasks", "one")
     other.close()
-    return [*outcome, client.brpop("tasks", timeout=30)]
+    return [isinstance(consuming.exception(), redis.ConnectionError), client.brpop("tasks", timeout=30)]
 
 
 def hears_again_after_its_connection_was_killed(client):

@@ -2,7 +2,6 @@
 
 import os
 import signal
-import socket
 import subprocess
 import unittest
 from pathlib import Path
@@ -19,6 +18,12 @@ def with_format(identity, version):
     copy[12:16] = bytes(4)
     copy[12:16] = crc32c(bytes(copy)).to_bytes(4, "little")
     return bytes(copy) * 2
+
+
+def serve(data, *flags, port=None):
+    """A node that is to be refused. Its ports are free, unless `port` is given."""
+    free, http = free_ports(2)
+    return coterie("serve", "--listen", f"127.0.0.1:{port or free}", "--http", f"127.0.0.1:{http}", "--data", data, *flags)
 
 
 class BadInput(ClusterTest):
@@ -51,34 +56,24 @@ class BadInput(ClusterTest):
         self.refused(coterie("serve", "--node", "4", "--cluster", f"1=127.0.0.1:{one},2=127.0.0.1:{two}"), 64, "4")
 
     def test_ports_and_directories_in_use(self):
-        cluster = self.cluster(1)
-        node = cluster[1]
-        other = free_ports(2)
-        data = cluster.directory / "other"
-        self.refused(coterie("serve", "--listen", f"127.0.0.1:{node.resp_port}", "--http", f"127.0.0.1:{other[0]}",
-                             "--data", str(data)), 69, str(node.resp_port), "another process has this port")
-        self.refused(coterie("serve", "--listen", f"127.0.0.1:{other[0]}", "--http", f"127.0.0.1:{other[1]}",
-                             "--data", str(node.data)), 69, "in use")
+        node = self.cluster(1)[1]
+        self.refused(serve(self.folder, port=node.resp_port), 69, str(node.resp_port), "another process has this port")
+        self.refused(serve(node.data), 69, "in use")
         node.client().set("still", "there")
         self.assertEqual(node.client().get("still"), "there")
 
     def test_two_nodes_with_one_id(self):
         cluster = self.cluster()
         node = cluster[2]
-        ports = free_ports(2)
-        self.refused(coterie("serve", "--node", "2", "--cluster", cluster.addresses(), "--listen", f"127.0.0.1:{ports[0]}",
-                             "--http", f"127.0.0.1:{ports[1]}", "--data", str(cluster.directory / "another")),
-                     69, str(node.peer_port), "another process has this port")
+        self.refused(serve(self.folder, "--node", 2, "--cluster", cluster.addresses()), 69, str(node.peer_port), "another process has this port")
         self.assertTrue(node.ready())
 
     @long_test
     def test_two_nodes_with_one_id_on_different_addresses(self):
         cluster = self.cluster()
         cluster[2].client().set("x", "1")
-        resp, http, peer = free_ports(3)
-        addresses = cluster.addresses().replace(f"127.0.0.1:{cluster[2].peer_port}", f"127.0.0.1:{peer}")
-        outcome = coterie("serve", "--node", "2", "--cluster", addresses, "--listen", f"127.0.0.1:{resp}",
-                          "--http", f"127.0.0.1:{http}", "--data", str(cluster.directory / "another"), timeout=PATIENCE_S)
+        addresses = cluster.addresses().replace(cluster[2].peer_address(), f"127.0.0.1:{free_ports(1)[0]}")
+        outcome = serve(self.folder, "--node", 2, "--cluster", addresses)
         self.assertEqual(outcome.returncode, 78, outcome.stderr)
         self.assertIn("coterie serve: node 2 is taken", outcome.stderr)
         self.assertIn("its own --node", outcome.stderr.splitlines()[-1])
@@ -95,9 +90,7 @@ class BadInput(ClusterTest):
         first.client().set("x", "1")
         first.terminate()
         second.terminate()
-        flags = ["serve", "--node", "2", "--cluster", cluster.addresses(), "--listen", f"127.0.0.1:{second.resp_port}",
-                 "--http", f"127.0.0.1:{second.http_port}", "--data", str(first.data)]
-        self.refused(coterie(*flags), 65, "belongs to node 1", "--data")
+        self.refused(serve(first.data, "--node", 2, "--cluster", cluster.addresses()), 65, "belongs to node 1", "--data")
         first.start()
         second.start()
         cluster.wait_ready()
@@ -111,9 +104,7 @@ class BadInput(ClusterTest):
         intruder.terminate()
         donor.terminate()
         own, intruder.data = intruder.data, donor.data
-        intruder.start()
-        self.assertEqual(intruder.wait_exit(), 65)
-        self.assertIn("belongs to another cluster", intruder.log_text())
+        self.assert_exits(intruder.start(), 65, "belongs to another cluster")
         # Nothing is damaged: both go on with what is theirs.
         intruder.data = own
         intruder.start()
@@ -130,10 +121,7 @@ class BadInput(ClusterTest):
         identity = node.data / "identity"
         good = identity.read_bytes()
         identity.write_bytes(with_format(good, 99))
-        ports = free_ports(2)
-        outcome = coterie("serve", "--listen", f"127.0.0.1:{ports[0]}", "--http", f"127.0.0.1:{ports[1]}",
-                          "--data", str(node.data))
-        self.refused(outcome, 65, "format 99", "empty directory")
+        self.refused(serve(node.data), 65, "format 99", "empty directory")
         identity.write_bytes(good)
         node.start().wait_ready()
         self.assertEqual(node.client().get("x"), "1")
@@ -204,25 +192,17 @@ class Files(ClusterTest):
     def test_what_may_have_been_meant(self):
         for words, meant in ((["sim", "--sed", "3"], "'--seed'"), (["serv"], "'serve'"), (["sim", "--nodes", "three"], "--nodes takes a whole number"),
                              (["sim", "--clients", "-5"], "--clients takes a whole number, not '-5'")):
-            outcome = coterie(*words)
-            self.assertEqual(outcome.returncode, 64)
-            self.assertIn(meant, outcome.stderr)
+            self.assertIn(meant, coterie(*words, code=64).stderr)
 
 
 class Protocol(ClusterTest):
-    def exchange(self, node, data):
-        with socket.create_connection(("127.0.0.1", node.resp_port), timeout=PATIENCE_S) as connection:
-            connection.sendall(data)
-            reply = b""
-            while chunk := connection.recv(65536):
-                reply += chunk
-            return reply
-
     def test_malformed_input_closes_that_connection_and_nothing_else(self):
         cluster = self.cluster(1)
         node = cluster[1]
         bystander = node.client()
         bystander.set("x", "1")
         for data in (b"*1\r\n$-5\r\n", b"*999999999\r\n", b"*1\r\n:1\r\n", b"$5\r\n" * 3 + b"\x00" * 70_000):
-            self.assertIn(b"-ERR", self.exchange(node, data))
+            wire = self.wire(node)
+            wire.write(data)
+            self.assertIn(b"-ERR", wire.input.read())
             self.assertEqual(bystander.get("x"), "1")

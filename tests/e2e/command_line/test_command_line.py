@@ -17,14 +17,8 @@ class CommandLine(ClusterTest):
         process = self.spawn(BINARY, "up", "--port", port, "--data", data, *more, stdin=subprocess.DEVNULL, log=log)
         self.addCleanup(process.wait, PATIENCE_S)
         self.addCleanup(process.terminate)  # so that it stops its nodes
-
-        def ready():
-            lines = log.read_text().splitlines()
-            if process.poll() is not None:
-                raise AssertionError("\n".join(lines))
-            return "ready" in lines
-
-        wait_until(ready, "up to say ready")
+        wait_until(lambda: "ready" in process.said().splitlines() or process.poll() is not None, "up to say ready")
+        self.assertIsNone(process.poll(), process.said())
         return process, port, data
 
     def status(self, port):
@@ -67,13 +61,10 @@ class CommandLine(ClusterTest):
         found = json.loads(coterie("status", "--json", cwd=folder).stdout)
         self.assertIn(str(port), json.dumps(found["nodes"][0]), "without --url, the cluster of this folder is asked")
         redis.Redis(port=port, socket_timeout=PATIENCE_S).set("x", "kept")
-        process.send_signal(signal.SIGTERM)
-        self.assertEqual(process.wait(timeout=PATIENCE_S), 0)
-        self.assertEqual(coterie("up", "--port", str(port), "--data", data, "--detach").returncode, 0)
-        try:
-            self.assertEqual(redis.Redis(port=port + 1, decode_responses=True, socket_timeout=PATIENCE_S).get("x"), "kept")
-        finally:
-            self.assertEqual(coterie("down", "--data", data).returncode, 0)
+        self.assert_terminates(process)
+        self.addCleanup(coterie, "down", "--data", data, code=0)
+        coterie("up", "--port", port, "--data", data, "--detach", code=0)
+        self.assertEqual(redis.Redis(port=port + 1, decode_responses=True, socket_timeout=PATIENCE_S).get("x"), "kept")
 
     def test_degraded_is_said(self):
         process, port, data = self.start_up("--no-restart")
@@ -83,7 +74,6 @@ class CommandLine(ClusterTest):
 
     @long_test
     def test_demo_passes(self):
-        outcome = coterie("demo", timeout=120)
-        self.assertEqual(outcome.returncode, 0, outcome.stdout + outcome.stderr)
+        outcome = coterie("demo", timeout=120, code=0)
         for word in ("message passing", "broadcast", "replication", "failure", "recovery", "consistency"):
             self.assertIn(word, outcome.stdout.lower())

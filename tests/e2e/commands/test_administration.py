@@ -1,16 +1,10 @@
 """The administrative commands on real nodes, through redis-py's own parsers of their replies."""
 
-import socket
 import time
 
 import redis
 
-from harness import PATIENCE_S, ClusterTest, long_test, wait_until
-
-
-def connect(client):
-    """A connection of its own, to send on without waiting for the reply."""
-    return client.connection_pool.get_connection("")
+from harness import ClusterTest, bulk, long_test, wait_until
 
 
 class Administration(ClusterTest):
@@ -43,8 +37,7 @@ class Administration(ClusterTest):
         home, other = cluster.followers()
         away = [cluster.leader(), other]
         admin = home.client()
-        waiter = connect(home.client())
-        waiter.send_command("CLIENT", "ID")
+        waiter = self.begin_request(home, "CLIENT", "ID")
         waiter_id = waiter.read_response()
         for node in away:
             node.pause()
@@ -83,24 +76,24 @@ class Administration(ClusterTest):
 
     @long_test
     def test_a_million_arguments(self):
-        client = self.cluster(1)[1].client()
+        node = self.cluster(1)[1]
+        client = node.client()
         client.config_set("slowlog-log-slower-than", 0)
         before = client.info()["used_memory"]
         count = 1_000_000
         cases = [("EXISTS", b":0"), ("DEL", b":0"), ("GET", b"-ERR wrong number"), ("nosuch", b"-ERR unknown command"), ("AUTH", b"-ERR syntax"),
                  ("HELLO 3", b"-ERR Syntax"), ("COMMAND DOCS", b"-ERR at most"), ("LATENCY HISTOGRAM", b"*0"), ("SHUTDOWN", b"-ERR syntax")]
-        address = client.connection_pool.connection_kwargs
-        with socket.create_connection((address["host"], address["port"]), timeout=PATIENCE_S) as raw, raw.makefile("rb") as replies:
-            for command, wanted in cases:
-                words = command.encode().split()
-                raw.sendall(b"*%d\r\n" % (len(words) + count) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words) + b"$1\r\nx\r\n" * count)
-                self.assertTrue(client.ping())
-                self.assertEqual(replies.readline()[:len(wanted)], wanted)
+        wire = self.wire(node)
+        for command, wanted in cases:
+            words = command.encode().split()
+            wire.write(b"*%d\r\n" % (len(words) + count) + b"".join(map(bulk, words)) + bulk(b"x") * count)
+            self.assertTrue(client.ping())
+            self.assertEqual(wire.input.readline()[:len(wanted)], wanted)
 
-            def memory_is_back():
-                info = client.info()
-                return info["mem_allocator"] != "jemalloc" or info["used_memory"] - 2 * info["log_bytes"] < before + (8 << 20)
+        def memory_is_back():
+            info = client.info()
+            return info["mem_allocator"] != "jemalloc" or info["used_memory"] - 2 * info["log_bytes"] < before + (8 << 20)
 
-            wait_until(memory_is_back, "the memory to be given back")
+        wait_until(memory_is_back, "the memory to be given back")
         with self.assertRaisesRegex(redis.ResponseError, "not allowed"):
             client.execute_command("DEBUG", "SLEEP", "0")

@@ -1,12 +1,11 @@
 """JSON documents on real nodes: the examples of the docs, failures, access control, and the ways out and back in."""
 
 import json
-import subprocess
 
 import redis
 
 from beside_redis import TypedWire
-from harness import PATIENCE_S, ROOT, in_threads
+from harness import ROOT, in_threads, run_program
 from importing import ImportTest, Importer
 
 PAGES = [ROOT / "docs" / name
@@ -26,8 +25,7 @@ class Documents(ImportTest):
         node = self.cluster(1)[1]
         self.assertGreater(len(list(examples())), 10)
         for command, expected in examples():
-            said = subprocess.run(["redis-cli", "--no-raw", "-p", str(node.resp_port)], input=command, stdout=subprocess.PIPE, text=True,
-                                  timeout=PATIENCE_S)
+            said = run_program("redis-cli", "--no-raw", "-p", node.resp_port, input=command)
             self.assertEqual(said.stdout.splitlines(), expected, command)
 
     def test_concurrent_changes_survive_a_snapshot_and_the_loss_of_the_leader(self):
@@ -45,8 +43,7 @@ class Documents(ImportTest):
         node = self.cluster(1)[1]
         client = node.client()
         client.json().set("doc", "$", [1])
-        wire = TypedWire(node.resp_port)
-        self.addCleanup(wire.close)
+        wire = self.enterContext(TypedWire(node.resp_port))
         wire.ask("MULTI")
         for command in ("JSON.NUMINCRBY doc $[0] 1", "HELLO 3", "JSON.NUMINCRBY doc $[0] 0.5", "JSON.TYPE doc"):
             wire.ask(command)

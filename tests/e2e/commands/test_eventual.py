@@ -3,7 +3,6 @@
 import json
 import os
 import shutil
-import subprocess
 
 import redis
 
@@ -22,11 +21,8 @@ def eventual(client, *words):
 class Eventual(ClusterTest):
     def test_a_site_that_is_cut_off_and_killed_takes_writes_and_applies_them_once(self):
         cluster = self.cluster(start=False, flags=["--election-timeout", "150ms", "--drop-safeguards", "encryption"])
-        key = cluster.directory / "data.key"
-        key.write_bytes(os.urandom(32))
-        key.chmod(0o600)
         site = cluster[3]
-        site.flags = ["--encryption-key-file", str(key)]
+        site.flags = self.encryption_flags()
         cluster.start()
         for name in ("till", "guest"):
             site.client().execute_command("ACL", "SETUSER", name, "on", ">secret", "~sales*", "+@write", "+@connection")
@@ -137,7 +133,7 @@ class Eventual(ClusterTest):
     def test_a_full_disk_is_an_error_and_loses_nothing(self):
         cluster = self.cluster(2, start=False)
         site = cluster[2]
-        self.mount_tmpfs(site.data, "40m")
+        resize = self.mount_tmpfs(site.data, "40m")
         cluster.start()
         cluster[1].kill()
         client, stored = site.client(), 0
@@ -146,7 +142,7 @@ class Eventual(ClusterTest):
                 eventual(client, "RPUSH", "list", bytes(700_000))
                 stored += 1
         site.kill()
-        subprocess.run(["mount", "-o", "remount,size=200m", str(site.data)], check=True)
+        resize("200m")
         cluster.start()
         self.assertEqual(client.execute_command("WAITEVENTUAL", 0), [0, 0])
         self.assertEqual(client.llen("list"), stored)

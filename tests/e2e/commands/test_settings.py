@@ -5,11 +5,7 @@ import subprocess
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ROOT, ClusterTest, coterie, wait_until
-
-
-def connect(node):
-    return redis.Connection(host="127.0.0.1", port=node.resp_port, socket_timeout=PATIENCE_S, decode_responses=True)
+from harness import BINARY, ROOT, ClusterTest, coterie, wait_until
 
 
 def ask(connection, *words):
@@ -21,21 +17,13 @@ def wait_for_value(node, name, value):
     wait_until(lambda: node.client().config_get(name) == {name: value}, f"{name} to be {value} at node {node.number}")
 
 
-def track(node, *options):
-    """A connection that tracks keys, and the one that is told."""
-    reader, listener = connect(node), connect(node)
-    ask(reader, "CLIENT", "TRACKING", "ON", "REDIRECT", ask(listener, "CLIENT", "ID"), *options)
-    ask(listener, "SUBSCRIBE", "__redis__:invalidate")
-    return reader, listener
-
-
 class Settings(ClusterTest):
     def test_every_node_notifies_also_after_a_failover(self):
         cluster = self.cluster()
         leader, followers = cluster.leader(), cluster.followers()
         client = followers[0].client()
         client.config_set("notify-keyspace-events", "KAm")
-        listeners = [connect(node) for node in followers]
+        listeners = [self.begin_request(node) for node in followers]
         for listener in listeners:
             ask(listener, "SUBSCRIBE", "__keyspace@0__:k")
         client.set("k", "v")
@@ -89,7 +77,7 @@ class Settings(ClusterTest):
         cluster[1].client().config_set("maxmemory", "10kb")
         cluster[2].client().set("large", "x" * 20_000)
         for node in cluster.nodes:
-            connection = connect(node)
+            connection = self.begin_request(node)
             self.assertRaisesRegex(redis.ResponseError, "maxmemory", ask, connection, "SET", "k", "v")
             self.assertRaisesRegex(redis.ResponseError, "maxmemory", ask, connection, "EVAL", "redis.call('set', 'k', 'v')", 0)
             ask(connection, "MULTI")
@@ -111,7 +99,9 @@ class Settings(ClusterTest):
     def test_caches_hear_of_writes_through_any_node_and_of_a_lost_majority(self):
         cluster = self.cluster()
         own = cluster.followers()[0]
-        reader, listener = track(own, "NOLOOP")
+        reader, listener = self.begin_request(own), self.begin_request(own)
+        ask(reader, "CLIENT", "TRACKING", "ON", "REDIRECT", ask(listener, "CLIENT", "ID"), "NOLOOP")
+        ask(listener, "SUBSCRIBE", "__redis__:invalidate")
         ask(reader, "GET", "mine")
         ask(reader, "SET", "mine", "v")
         for node in cluster.nodes:

@@ -2,7 +2,7 @@
 
 import subprocess
 
-from harness import BINARY, PATIENCE_S, ClusterTest, Forwarder, free_ports, long_test, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, free_ports, long_test, wait_until
 
 QUICK = ["--fsync", "never"]
 SLOT = 3300  # of the hash tag {b}, in group 2
@@ -57,8 +57,7 @@ class ChangeGuards(ClusterTest):
         self.shard(other, "move", SLOT, 3)
         for i in range(node.shard_list()["version"] + 1):
             other.client().execute_command("COTERIE SHARD SET RATE", 2000 + i)
-        address = Forwarder(node.resp_port)
-        self.addCleanup(address.close)
+        address = self.forwarder(node.resp_port)
         move = self.begin(f"127.0.0.1:{address.port}", "shard", "move", SLOT, 3, "--timeout", "5s")
         move.stdout.readline()
         node.kill()
@@ -68,8 +67,7 @@ class ChangeGuards(ClusterTest):
     @long_test
     def test_a_waiting_replacement_removes_no_node_of_another_cluster(self):
         one, other = self.cluster(2, QUICK), self.cluster(3, QUICK)
-        address = Forwarder(one[1].resp_port)
-        self.addCleanup(address.close)
+        address = self.forwarder(one[1].resp_port)
         replace = self.begin(f"127.0.0.1:{address.port}", "member", "replace", 2, 3, f"127.0.0.1:{free_ports(1)[0]}", "--timeout", "5s")
         self.assertIn("node 3 was added", replace.stdout.readline())
         address.move(other[1].resp_port)
@@ -119,8 +117,7 @@ class ChangeGuards(ClusterTest):
     @long_test
     def test_an_add_does_not_count_the_groups_at_a_node_that_is_cut_off(self):
         cluster = self.cluster(3, QUICK, shards=1, start=False)
-        link = Forwarder(cluster[3].peer_port)
-        self.addCleanup(link.close)
+        link = self.forwarder(cluster[3].peer_port)
         cluster[3].flags = ["--peer-listen", cluster[3].peer_address()]
         cluster[3].peer_port = link.port
         cluster.start()

@@ -19,14 +19,14 @@ class OtherFiles(ClusterTest):
             (self.folder / name).write_text("mine")
         return files_below(self.folder)
 
-    def up(self, *flags, folder=None):
+    def up(self, *flags, code=0, folder=None):
         self.addCleanup(coterie, "down", "--data", folder or self.folder)
-        return coterie("up", "--detach", "--nodes", 1, "--port", self.port, "--data", folder or self.folder, *flags)
+        return coterie("up", "--detach", "--nodes", 1, "--port", self.port, "--data", folder or self.folder, *flags, code=code).stderr
 
     def test_fresh_removes_only_the_earlier_cluster(self):
         mine = self.write("2024/invoice", "logs/shop.log")
         for _ in range(2):
-            self.assertEqual(self.up("--fresh").returncode, 0)
+            self.up("--fresh")
             self.assertEqual(redis.Redis("127.0.0.1", self.port).incr("starts"), 1)
             self.assertEqual(coterie("down", "--data", self.folder).returncode, 0)
         self.assertEqual([path for path in mine if not path.exists()], [])
@@ -34,22 +34,20 @@ class OtherFiles(ClusterTest):
     def test_up_does_not_move_into_a_folder_of_other_files(self):
         self.write("1/chapter")
         for flags in [], ["--fresh"]:
-            done = self.up(*flags)
-            self.assertEqual((done.returncode, "other than a node's data" in done.stderr), (73, True), done.stderr)
+            self.assertIn("other than a node's data", self.up(*flags, code=73))
         self.assertEqual(os.listdir(self.folder / "1"), ["chapter"])
 
     def test_fresh_spares_a_node_that_runs(self):
         cluster = self.cluster(1)
         cluster[1].client().set("key", "value")
         for flags in ["--fresh"], []:
-            done = self.up(*flags, folder=cluster.directory)
-            self.assertEqual((done.returncode, "a node is running" in done.stderr), (69, True), done.stderr)
+            self.assertIn("a node is running", self.up(*flags, code=69, folder=cluster.directory))
         cluster[1].kill()
         self.assertEqual(cluster.start()[1].client().get("key"), "value")
 
     @unittest.skipUnless(os.geteuid() == 0, "it must become another user")
     def test_down_fails_if_it_cannot_stop_the_nodes(self):
-        self.assertEqual(self.up().returncode, 0)
+        self.up()
         self.folder.chmod(0o755)
         (self.folder / "up.json").chmod(0o644)
         done = run_program("setpriv", "--reuid=65534", shutil.copy(BINARY, self.folder), "down", "--data", self.folder)
@@ -59,8 +57,7 @@ class OtherFiles(ClusterTest):
         for name in "history", "members", "state", "identity":
             mine = self.write(name)
             for command in ["serve", "--listen", f"127.0.0.1:{free_ports(1)[0]}", "--http", "off"], ["recover"]:
-                done = coterie(*command, "--data", self.folder)
-                self.assertEqual((done.returncode, f"{name} is not a node's file" in done.stderr), (65, True), done.stderr)
+                self.assertIn(f"{name} is not a node's file", coterie(*command, "--data", self.folder, code=65).stderr)
             self.assertEqual(files_below(self.folder), mine)
             (self.folder / name).unlink()
 

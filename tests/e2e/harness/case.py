@@ -10,10 +10,13 @@ import unittest
 import unittest.mock
 
 
+from .certificates import new_key_file
 from .cluster import Cluster
+from .forwarder import Forwarder
 from .programs import as_arguments, coterie, run_program
 from .redis_server import RedisServer
 from .resp import Wire
+from .settings import PATIENCE_S
 
 
 def long_test(test):
@@ -54,15 +57,41 @@ class ClusterTest(unittest.TestCase):
     def wire(self, node):
         return self.enterContext(Wire(node.resp_port))
 
+    def begin_request(self, node, *words, **options):
+        """A new connection of redis-py, which has sent the command if there is one, and has not read the reply. `options` are for Node.client()."""
+        connection = node.client(**{"socket_timeout": PATIENCE_S, **options}).connection_pool.make_connection()
+        self.addCleanup(connection.disconnect)
+        if words:
+            connection.send_command(*words)
+        return connection
+
+    def forwarder(self, port):
+        return self.enterContext(contextlib.closing(Forwarder(port)))
+
+    def encryption_flags(self):
+        """For encryption at rest, with a new key in the test's folder."""
+        return ["--encryption-key-file", str(new_key_file(self.folder / "key"))]
+
+    def assert_exits(self, node, code, logged):
+        self.assertEqual(node.wait_exit(), code)
+        self.assertIn(logged, node.log_text())
+
+    def assert_terminates(self, process):
+        """TERM ends a program of spawn() with success."""
+        process.terminate()
+        self.assertEqual(process.wait(PATIENCE_S), 0, process.said())
+
     def coterie(self, *words, code=0, **options):
         """Runs `coterie WORDS`, and returns all that it has printed. With --json, only its standard output."""
         done = coterie(*words, code=code, **options)
         return done.stdout if "--json" in words else done.stdout + done.stderr
 
     def spawn(self, *words, log=None, **options):
-        """Starts a program, which is killed when the test ends. Its output is appended to the file `log`. `options` are for subprocess.Popen."""
+        """Starts a program, which is killed when the test ends. Its output is appended to the file `log`, whose text said() of the process returns.
+        `options` are for subprocess.Popen."""
         with open(log, "ab") if log else contextlib.nullcontext() as file:
             process = subprocess.Popen(as_arguments(words), **{"stdout": file, "stderr": file, **options})
+        process.said = lambda: pathlib.Path(log).read_text(errors="replace") if log else ""
         self.addCleanup(_end, process)
         return process
 

@@ -11,19 +11,16 @@ import itertools
 import os
 import pathlib
 import ssl
-import subprocess
 
 from .cluster import Cluster
-from .settings import BINARY
+from .programs import coterie, run_program
 
 LOOPBACK = ("DNS:localhost", "IP:127.0.0.1")
 _numbers = itertools.count(1)
 
 
 def openssl(*arguments):
-    done = subprocess.run(["openssl", *map(str, arguments)], capture_output=True, stdin=subprocess.DEVNULL, check=False)
-    assert done.returncode == 0, done.stderr.decode()
-    return done.stdout
+    return run_program("openssl", *arguments, text=False, code=0).stdout
 
 
 def _date(days):
@@ -96,7 +93,7 @@ class Authority:
 def use_tls(cluster: Cluster) -> pathlib.Path:
     """Gives each node its own --tls-dir from `coterie certs create`, for its next start. Returns the folder with the authorities."""
     folder = cluster.directory / "certs"
-    subprocess.run([BINARY, "certs", "create", "--dir", folder, "--cluster", cluster.addresses()], check=True, stdout=subprocess.DEVNULL)
+    coterie("certs", "create", "--dir", folder, "--cluster", cluster.addresses(), code=0)
     for node in cluster.nodes:
         node.flags += ["--tls-dir", str(folder / f"node-{node.number}")]
     cluster.client_options |= {"ssl": True, "ssl_ca_certs": str(folder / "ca.crt")}
@@ -110,6 +107,15 @@ def serve_tls(cluster, *more_flags):
     cluster.flags += [*authority.issue("node").flags(), *more_flags]
     cluster.connect_with_tls(authority)
     return authority
+
+
+def serve_mutual_tls(cluster, *more_flags):
+    """Like serve_tls(), and the nodes verify their clients' certificates. Returns the Authority, and the Identity that the harness shows."""
+    authority = serve_tls(cluster, *more_flags)
+    caller = authority.issue("caller", names=())
+    cluster.flags += ["--tls-ca-cert-file", str(authority.certificate)]
+    cluster.connect_with_tls(authority, caller)
+    return authority, caller
 
 
 def new_key_file(path):

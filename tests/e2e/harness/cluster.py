@@ -70,18 +70,17 @@ class Cluster:
             wait_until(lambda: node.status()["role"] in ("follower", "leader", "witness"), f"node {node.number} to vote")
         return node
 
-    def member(self, *words, at=None):
-        """Runs `coterie member WORDS` against node `at`, or any member that runs; returns the CompletedProcess."""
-        return self._operate("member", words, at)
+    def member(self, *words, at=None, code=None):
+        """Runs `coterie member WORDS` against node `at`, or any member that runs; returns the CompletedProcess. `code` is as for run_program()."""
+        return self._operate("member", words, at, code)
 
-    def _operate(self, subcommand, words, at):
+    def _operate(self, subcommand, words, at, code):
         at = at or next(n for n in self.members() if n.alive())
-        return run_program(self.binary or BINARY, subcommand, *words, "--url", at.url(), *self.login_flags)
+        return run_program(self.binary or BINARY, subcommand, *words, "--url", at.url(), *self.login_flags, code=code)
 
     def remove(self, node, at=None):
         """`coterie member remove`; returns when the node, if it runs, has exited by itself."""
-        done = self.member("remove", node.number, at=at)
-        assert done.returncode == 0, done.stderr
+        self.member("remove", node.number, at=at, code=0)
         self.wait_removed(node)
 
     def wait_removed(self, node):
@@ -118,9 +117,9 @@ class Cluster:
         self.kill_all()
         return self.start()
 
-    def shard(self, *words, at=None):
+    def shard(self, *words, at=None, code=None):
         """Runs `coterie shard WORDS`, as member() does."""
-        return self._operate("shard", words, at)
+        return self._operate("shard", words, at, code)
 
     def wait_settled(self):
         """All running nodes know the same settled shard map, and a leader of each group; returns COTERIE SHARD LIST."""
@@ -182,6 +181,25 @@ class Cluster:
         leader = self.leader()
         return [n for n in self.nodes if n is not leader and n.alive()]
 
+    @contextlib.contextmanager
+    def hidden_from(self, node):
+        """The follower is paused, and gets what is written meanwhile only in a snapshot. It has installed that at the end."""
+        leader, others = self.leader(), [n for n in self.nodes if n is not node]
+        node.pause()
+        leader.client().set("filler", bytes(9 << 20))  # more than is sent ahead to a node that does not answer
+        yield
+        written_at = leader.status()["commit"]
+        leader.client().set("filler", bytes(9 << 20))  # more than the log keeps behind a snapshot
+
+        def compacted(other):  # a leader keeps its log for a follower until it notices the silence
+            other.client().set("filler", "")
+            other.client().save()
+            return other.status()["first"] > written_at
+
+        wait_until(lambda: all(map(compacted, others)), "the entries to leave the logs", step_s=0.1)
+        node.resume()
+        node.wait_logged("is installed")
+
     def wait_same_state(self, nodes=None):
         """All nodes have applied the same entries and hold the same state, in each group; returns the control group's digest."""
 
@@ -196,7 +214,5 @@ class Cluster:
     def close(self):
         for node in self.nodes:
             if node.process is not None:
-                node.process.kill()
-                node.process.wait()
-                node.process = None
+                node.kill()
         shutil.rmtree(self.directory, ignore_errors=True)

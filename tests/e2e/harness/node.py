@@ -94,9 +94,7 @@ class Node:
     def terminate(self):
         """TERM; returns the exit status."""
         self.send(signal.SIGTERM)
-        status = self.process.wait(timeout=PATIENCE_S)
-        self.process = None
-        return status
+        return self.wait_exit()
 
     def wait_exit(self, patience_s=PATIENCE_S):
         status = self.process.wait(timeout=patience_s)

@@ -65,6 +65,11 @@ class Wire:
         self.send(words)
         return self.read()
 
+    def ask_all(self, *requests):
+        """As one pipeline."""
+        self.send(*requests)
+        return [self.read() for _ in requests]
+
     def close(self):
         self.input.close()
         self.socket.close()

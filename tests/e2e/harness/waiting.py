@@ -76,3 +76,21 @@ class Background:
         self._thread.join()
         if self._failure and kind is None:
             raise self._failure
+
+
+class Counting(Background):
+    """Increments and reads a key, which has the value `count`. Any error fails the test, and so does a lost or repeated write."""
+
+    def __init__(self, client, count=0):
+        super().__init__(self._work)
+        self._client, self.count = client, count
+
+    def _work(self, stop):
+        while not stop.wait(0.002):
+            assert self._client.incr("count") == self.count + 1
+            assert self._client.get("count") == str(self.count + 1)
+            self.count += 1
+
+    def wait_for_more(self, writes=1):
+        enough = self.count + writes
+        wait_until(lambda: self.count >= enough or self._failure, "more writes")

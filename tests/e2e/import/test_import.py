@@ -10,7 +10,7 @@ import unittest
 
 import redis
 
-from harness import Authority, Background, coterie, free_ports, long_test, wait_until
+from harness import Authority, Background, coterie, free_ports, long_test, routed, start_redis_cluster, wait_until
 from importing import APPEND_ONLY, FAR_MS, LIBRARY, Importer, ImportTest, contents, fill, run
 
 
@@ -191,16 +191,13 @@ class Servers(ImportTest):
 
     @long_test
     def test_one_emptied_primary_of_three_does_not_replace_the_copy(self):
-        node, buses = self.cluster(1)[1], free_ports(3)
-        primaries = [self.redis("--cluster-enabled", "yes", "--cluster-port", port) for port in buses]
-        for i, (primary, slots) in enumerate(zip(primaries, ("0 5000", "5001 10000", "10001 16383"))):
-            run(primary.client, f"CLUSTER SET-CONFIG-EPOCH {i + 1}", f"CLUSTER ADDSLOTSRANGE {slots}", f"CLUSTER MEET 127.0.0.1 {primaries[0].port} {buses[0]}")
-        wait_until(lambda: all(b"cluster_state:ok" in run(one.client, "CLUSTER INFO")[0] for one in primaries), "the cluster to form")
-        for primary, key in zip(primaries, "bca"):
-            run(primary.client, f"SET {key} 1")
-        Importer(self, primaries[0].url, node, "--follow").wait_following().kill()
-        run(primaries[1].client, "FLUSHALL")
-        code, report = Importer(self, primaries[0].url, node, "--scan").result()  # which does not see the FLUSHALL in a stream
+        node, ports = self.cluster(1)[1], start_redis_cluster(self, "--repl-diskless-sync-delay", "0")
+        source = f"redis://127.0.0.1:{ports[0]}"
+        for key in "bca":  # one at each primary
+            routed(ports[0], "SET", key, 1)
+        Importer(self, source, node, "--follow").wait_following().kill()
+        routed(ports[1], "FLUSHALL")
+        code, report = Importer(self, source, node, "--scan").result()  # which does not see the FLUSHALL in a stream
         self.assertEqual((code, node.status()["keys"]), (1, 3), report)
         self.assertIn("has only 2 keys now", report["refusals"][0])
 

@@ -6,20 +6,18 @@ import time
 
 import redis
 
-from harness import PATIENCE_S, Authority, ClusterTest, coterie, wait_until
+from harness import PATIENCE_S, Authority, ClusterTest, as_dict, coterie, wait_until
 
 
 def rows(client, *words):
-    return [dict(zip(row[::2], row[1::2])) for row in client.execute_command("COTERIE", *words)]
+    return [as_dict(row) for row in client.execute_command("COTERIE", *words)]
 
 
 class Limits(ClusterTest):
     def connect(self, port, source):
         """A function that sends one inline command, or nothing, and returns the next line."""
-        connection = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S, source_address=(source, 0))
-        self.addCleanup(connection.close)
-        lines = connection.makefile("rb")
-        self.addCleanup(lines.close)
+        connection = self.enterContext(socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S, source_address=(source, 0)))
+        lines = self.enterContext(connection.makefile("rb"))
 
         def ask(command=""):
             if command:

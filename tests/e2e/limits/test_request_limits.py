@@ -228,21 +228,18 @@ class Search(RefusalTest):
 
 
 class Changes(RefusalTest):
-    def drop_feeds(self):
+    def tearDown(self):
         for name in self.ask("FEED LIST"):
             self.ask(("FEED", "DROP", name))
 
     def test_feeds(self):
-        self.addCleanup(self.drop_feeds)
         self.has_room_for(64, "FEED CREATE f{} PREFIX p".format, "64")
 
     def test_feeds_of_a_restricted_user(self):
-        self.addCleanup(self.drop_feeds)
         self.ask("ACL SETUSER shop on nopass ~shop:* +@all", "AUTH shop any")
         self.has_room_for(16, "FEED CREATE shop:f{} PREFIX shop:p".format, "feeds")
 
     def test_the_definition_of_a_feed(self):
-        self.addCleanup(self.drop_feeds)
         self.at_most(64, lambda count: "FEED CREATE wide" + "".join(f" PREFIX {i}:" for i in range(count)), "64")
         self.at_most(KIB, lambda size: f"FEED CREATE {'n' * size} PREFIX p", "1024")
         self.at_most(KIB, lambda size: f"FEED CREATE long PREFIX {'p' * size}", "1024")

@@ -1,9 +1,8 @@
 """Each of Coterie's own commands has a page in docs/reference/commands, and the examples for applications give the replies that they show."""
 
 import re
-import subprocess
 
-from harness import PATIENCE_S, ROOT, ClusterTest
+from harness import ROOT, ClusterTest, run_program
 
 FOLDER = ROOT / "docs/reference/commands"
 INDEX = (FOLDER / "README.md").read_text()
@@ -25,8 +24,7 @@ def own_commands(node):
 
 def say(node, commands, style="--no-raw"):
     """What redis-cli prints for these commands, on one connection."""
-    return subprocess.run(["redis-cli", style, "-p", str(node.resp_port)], input="\n".join(commands) + "\n", stdout=subprocess.PIPE, text=True,
-                          timeout=PATIENCE_S, check=True).stdout
+    return run_program("redis-cli", style, "-p", node.resp_port, input="\n".join(commands) + "\n", code=0).stdout
 
 
 class CommandPages(ClusterTest):

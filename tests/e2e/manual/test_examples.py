@@ -15,20 +15,18 @@ PROGRAMS = sorted(set(EXAMPLES.glob("*.py")) - {COPY, EXAMPLES / "check_commands
 
 
 class Examples(ClusterTest):
-    @long_test
-    def test_all(self):
-        cluster = self.cluster()
-        addresses = [f"127.0.0.1:{node.resp_port}" for node in cluster.nodes]
+    def run_all(self, cluster):
         self.assertGreaterEqual(len(PROGRAMS), 4)
         for program in PROGRAMS:
             with self.subTest(program.name):
-                run_program("/usr/bin/python3", program, *addresses, code=0)
+                run_program("/usr/bin/python3", program, *(f"127.0.0.1:{node.resp_port}" for node in cluster.nodes), code=0)
+
+    @long_test
+    def test_all(self):
+        self.run_all(self.cluster())
 
     def test_a_single_node_is_enough(self):
-        cluster = self.cluster(1)
-        for program in PROGRAMS:
-            with self.subTest(program.name):
-                run_program("/usr/bin/python3", program, f"127.0.0.1:{cluster[1].resp_port}", code=0)
+        self.run_all(self.cluster(1))
 
     @long_test
     def test_jobs_and_messages_count_once_while_leaders_die(self):

@@ -6,7 +6,7 @@ import functools
 import os
 import re
 
-from harness import ROOT, Authority, ClusterTest, coterie, every_metric
+from harness import ROOT, ClusterTest, coterie, every_metric, serve_mutual_tls
 
 HELP_COLUMN = 34  # where --help begins the description of a flag
 SHARED_FROM = 6  # a flag that so many subcommands describe in the same words is listed once
@@ -221,10 +221,7 @@ class Reference(ClusterTest):
 
     def test_metrics(self):
         cluster = self.cluster(1, start=False)  # with TLS and shards, so that the node has every metric
-        authority = Authority(cluster.directory)
-        identity = authority.issue("node")
-        cluster.flags += [*identity.flags(), "--tls-ca-cert-file", str(authority.certificate)]
-        cluster.connect_with_tls(authority, identity)
+        serve_mutual_tls(cluster)
         node = cluster.start()[1]
         node.client().set("k", "v")
         served = every_metric(node)

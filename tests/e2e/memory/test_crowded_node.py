@@ -124,10 +124,7 @@ class SmallNodes(ClusterTest):
         self.assertTrue(client.save())
 
     def block_readers(self, node, streams):
-        readers = [node.client().connection_pool.make_connection() for _ in streams]
-        for reader, stream in zip(readers, streams):
-            self.addCleanup(reader.disconnect)
-            reader.send_command("XREAD", "BLOCK", 0, "STREAMS", stream, 0)
+        readers = [self.begin_request(node, "XREAD", "BLOCK", 0, "STREAMS", stream, 0) for stream in streams]
         wait_until(lambda: node.client().info("clients")["blocked_clients"] == len(streams), "the readers to wait")
         self.assertEqual(node.client().exists(*streams), 0)
         return readers
@@ -232,12 +229,11 @@ class ManyGroups(ClusterTest):
     def test_blocked_commands(self):
         fill(self.client, 0.8)
         names = [f"{number:1000}" for number in range(500)]
-        waiters = [self.client.connection_pool.make_connection() for _ in range(48 * 8)]
-        for number, waiter in enumerate(waiters):
-            self.addCleanup(waiter.disconnect)
+        waiters = []
+        for number in range(48 * 8):
             tag = self.keys[number // 8] if number % 4 else ""
-            waiter.send_command("BLPOP", *[tag + name for name in names], 0)
-            wait_until(lambda: sum(one.can_read() for one in waiters[:number + 1]) + self.client.info("clients")["blocked_clients"] > number,
+            waiters.append(self.begin_request(self.node, "BLPOP", *[tag + name for name in names], 0))
+            wait_until(lambda: sum(one.can_read() for one in waiters) + self.client.info("clients")["blocked_clients"] > number,
                        "it to wait or to be refused")
         with self.assertRaisesRegex(redis.ResponseError, "too many large requests are waiting"):
             waiters[-1].read_response()
@@ -279,11 +275,8 @@ class ManyGroups(ClusterTest):
             self.client.set(key, "v" * 250_000)
         script = "local value = redis.call('getex', KEYS[1]) return {" + "value, " * 20 + "}"
         for request in (lambda key: ("EVAL", script, 1, key)), (lambda key: ("MGET", *[key] * 20)):
-            clients = [self.client.connection_pool.make_connection() for _ in self.keys]
             self.node.pause()  # so that all arrive in one turn
-            for client, key in zip(clients, self.keys):
-                self.addCleanup(client.disconnect)
-                client.send_command(*request(key))
+            clients = [self.begin_request(self.node, *request(key)) for key in self.keys]
             self.node.resume()
             answered = []
 

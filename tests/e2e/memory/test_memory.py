@@ -2,7 +2,6 @@
 
 import re
 import resource
-import secrets
 
 import redis
 
@@ -97,8 +96,7 @@ class Memory(ClusterTest):
 
     def test_a_node_does_not_start_without_the_memory_for_scripts(self):
         node = self.cluster(1, ["--memory-limit", "16gb"], start=False, started_by=["prlimit", f"--data={200 * MIB}"])[1]
-        self.assertEqual(node.start().wait_exit(), 78)
-        self.assertIn("out of memory", node.log_text())
+        self.assert_exits(node.start(), 78, "out of memory")
 
     def test_a_small_ulimit_leaves_room_for_what_the_program_reserves(self):
         for limit in (f"--data={64 * MIB}", f"--as={120 * MIB}"):
@@ -113,20 +111,13 @@ class Memory(ClusterTest):
 
     def test_a_node_does_not_start_without_room_for_data(self):
         node = self.cluster(1, start=False, started_by=["prlimit", f"--data={48 * MIB}"])[1]
-        self.assertEqual(node.start().wait_exit(), 78)
-        self.assertIn("leave no room for data", node.log_text())
+        self.assert_exits(node.start(), 78, "leave no room for data")
 
     def killed_by_an_entry(self, limit, is_encrypted=False):
         """A cluster whose only node was told that it has more memory than it has."""
-        cluster = self.cluster(1, ["--memory-limit", "1gb"], start=False)
+        cluster = self.cluster(1, ["--memory-limit", "1gb", *(self.encryption_flags() if is_encrypted else [])], started_by=["prlimit", limit])
         node = cluster[1]
-        node.started_by = ["prlimit", limit]
-        if is_encrypted:
-            key = node.data.with_name("key")
-            key.write_text(secrets.token_hex(32))
-            key.chmod(0o600)
-            node.flags = ["--encryption-key-file", str(key)]
-        pipeline = cluster.start()[1].client().pipeline()
+        pipeline = node.client().pipeline()
         for i in range(14):
             pipeline.setbit(f"k{i}", LAST_BIT_OF_32_MIB, 1)
         self.assertRaises(redis.RedisError, pipeline.execute)

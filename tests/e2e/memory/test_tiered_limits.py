@@ -1,18 +1,13 @@
 """Eviction, alerts, joining, restores and imports, on nodes whose data outgrow their memory."""
 
 import random
-import subprocess
 
 import redis
 
-from harness import BINARY, ClusterTest, long_test, run_program, wait_until
+from harness import ClusterTest, long_test, wait_until
 
 SMALL = ["--memory-limit", "128mb", "--fsync", "never"]  # a ceiling of 51 MiB
 TIERING = ["--tiering", "yes"]
-
-
-def coterie(*words):
-    return run_program(BINARY, *words, stderr=subprocess.STDOUT)
 
 
 def add(client, numbers, key_bytes=0, value_bytes=0):
@@ -57,7 +52,7 @@ class TieredLimits(ClusterTest):
             cluster[1].wait_logged("MiB that the memory ceiling allows")
             with self.assertRaisesRegex(redis.ResponseError, "memory ceiling"):
                 add(client, range(730, 1000), key_bytes=60_000)
-        report = coterie("doctor", "--url", cluster[1].url()).stdout
+        report = self.coterie("doctor", "--url", cluster[1].url(), code=None)
         self.assertIn("what must stay in memory", report)
         self.assertNotIn("lower maxmemory", report)
 
@@ -68,28 +63,28 @@ class TieredLimits(ClusterTest):
         client.execute_command("COTERIE", "SHARD", "ADD", "TOTAL", 2)
         cluster.wait_settled()
         add(client, range(1100), value_bytes=60_000)
-        self.assertIn("was started without tiering", coterie("doctor", "--url", second.url()).stdout)
+        self.assertIn("was started without tiering", self.coterie("doctor", "--url", second.url(), code=None))
 
     @long_test
     def test_more_than_memory_is_imported_and_restored(self):
         cluster, client = self.tiered()
         file = cluster.directory / "dump.rdb"
 
-        def import_pairs(key_bytes, value_bytes):
+        def import_pairs(key_bytes, value_bytes, code):
             strings = (b"".join(b"\x80" + size.to_bytes(4, "big") + random.Random(number).randbytes(size) for size in (key_bytes, value_bytes))
                        for number in range(1000))
             file.write_bytes(b"REDIS0009" + b"".join(b"\0" + pair for pair in strings) + b"\xff" + bytes(8))
-            return coterie("import", "--from", file, "--url", cluster[1].url())
+            return self.coterie("import", "--from", file, "--url", cluster[1].url(), code=code)
 
         for maxmemory, sizes, refusal in ("2gb", (60_000, 8), "cannot keep on the disk"), ("55mb", (8, 60_000), "Raise maxmemory"):
             client.config_set("maxmemory", maxmemory)
-            self.assertIn(refusal, import_pairs(*sizes).stdout)
+            self.assertIn(refusal, import_pairs(*sizes, code=None))
         client.config_set("maxmemory", 0)
-        done = import_pairs(8, 60_000)
-        self.assertEqual((done.returncode, client.dbsize()), (0, 1000), done.stdout)
+        import_pairs(8, 60_000, code=0)
+        self.assertEqual(client.dbsize(), 1000)
 
-        coterie("backup", "--url", cluster[1].url(), "--to", cluster.directory / "backup").check_returncode()
+        self.coterie("backup", "--url", cluster[1].url(), "--to", cluster.directory / "backup")
         new = self.cluster(1, SMALL, start=False)
-        self.assertIn("--tiering yes", coterie("restore", "--from", cluster.directory / "backup", "--data", new[1].data).stdout)
+        self.assertIn("--tiering yes", self.coterie("restore", "--from", cluster.directory / "backup", "--data", new[1].data, code=None))
         add(new.start()[1].client(), range(50), value_bytes=60_000)
         self.assertEqual(new[1].client().dbsize(), 1050)

@@ -4,11 +4,11 @@ import json
 import os
 import struct
 
-from harness import BINARY, CLOCK_SHIM, Authority, ClusterTest, coterie, free_ports, long_test, run_program, wait_until
+from harness import CLOCK_SHIM, Authority, ClusterTest, coterie, free_ports, long_test, wait_until
 
 
-def doctor(*flags, started_by=()):
-    return run_program(*started_by, BINARY, "doctor", *flags)
+def doctor(*flags, **options):
+    return coterie("doctor", *flags, **options)
 
 
 def findings(*flags, started_by=()):
@@ -42,9 +42,7 @@ class Machine(ClusterTest):
         for flags, code, text in ((["--data", self.folder / "file/below"], 64, "is not a directory"), (["--data", ""], 64, "name a directory"),
                                   (["--timeout=soon"], 64, "--timeout"), (["--url=http://db"], 64, "--url"),
                                   ([f"--url=redis://127.0.0.1:{free_ports(1)[0]}"], 69, "--data checks this machine")):
-            done = doctor("--json", *flags)
-            self.assertEqual(done.returncode, code, done)
-            self.assertIn(text, json.loads(done.stdout)["error"])
+            self.assertIn(text, json.loads(doctor("--json", *flags, code=code).stdout)["error"])
 
 
 class Cluster(ClusterTest):
@@ -160,9 +158,7 @@ class Cluster(ClusterTest):
         (cluster.directory / "password").write_text("secret\n")
         reach = [url(cluster[1], "rediss"), f"--cacert={authority.certificate}"]
         login = f"--password-file={cluster.directory}/password"
-        refused = doctor(*reach)
-        self.assertEqual(refused.returncode, 69)
-        self.assertIn("--password-file", refused.stderr)
+        self.assertIn("--password-file", doctor(*reach, code=69).stderr)
         for words in (["backup", f"--to={cluster.directory}/backup"], ["backup", "verify", f"--from={cluster.directory}/backup"]):
             coterie(*words, *reach, login, code=0)
         cluster[1].client().execute_command("ACL", "SETUSER", "doctor", "on", ">secret", "+coterie|status", "+info")

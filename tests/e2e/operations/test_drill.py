@@ -79,14 +79,11 @@ class Drill(ClusterTest):
         self.entry = self.old[SURVIVORS[0]]
 
     def in_background(self, *words):
-        log = self.folder / f"{words[0]}.log"
-        process = self.spawn(BINARY, *words, log=log)
-        process.log = log
-        return process
+        return self.spawn(BINARY, *words, log=self.folder / f"{words[0]}.log")
 
     def finish(self, process):
         process.send_signal(signal.SIGINT)
-        self.assertEqual(process.wait(PATIENCE_S), 0, process.log.read_text())
+        self.assertEqual(process.wait(PATIENCE_S), 0, process.said())
 
     def voters(self, node):
         return [member["id"] for member in node.status()["members"] if member["voter"]]
@@ -138,7 +135,7 @@ class Drill(ClusterTest):
         replace = self.in_background("member", "replace", 1, 6, successor.peer_address(), "--url", self.entry.url())
         wait_until(lambda: "awaited" in self.coterie("member", "list", "--url", self.entry.url()), "a place for node 6")
         successor.start()
-        self.assertEqual(replace.wait(PATIENCE_S), 0, replace.log.read_text())
+        self.assertEqual(replace.wait(PATIENCE_S), 0, replace.said())
         wait_until(lambda: self.voters(self.entry) == [2, 3, 4, 5, 6], "node 6 to vote in the place of node 1")
         self.old.wait_removed(self.old[1].start())
 

@@ -6,7 +6,7 @@ import re
 
 import redis
 
-from harness import PATIENCE_S, ROOT, SHIM, Authority, ClusterTest, basic, every_metric, get, metrics, metrics_text, serve_tls, wait_until
+from harness import PATIENCE_S, ROOT, SHIM, ClusterTest, basic, every_metric, get, metrics, metrics_text, serve_mutual_tls, serve_tls, wait_until
 
 
 def console(node, authorization=None):
@@ -28,8 +28,7 @@ def request(node, method, path, source="127.0.0.1", **headers):
 
 class Metrics(ClusterTest):
     def test_a_write_is_timed_with_its_sync_and_no_label_holds_a_clients_text(self):
-        node = self.cluster(1, start=False, environment={"LD_PRELOAD": SHIM, "COTERIE_SHIM_SYNC_DELAY_MS": "30"})[1]
-        node.cluster.start()
+        node = self.cluster(1, environment={"LD_PRELOAD": SHIM, "COTERIE_SHIM_SYNC_DELAY_MS": "30"})[1]
         client = node.client()
         for _ in range(3):
             client.set("private-key", "v")
@@ -51,10 +50,7 @@ class Metrics(ClusterTest):
 
     def test_the_manual_lists_every_metric_and_alert(self):
         cluster = self.cluster(1, start=False)
-        authority = Authority(cluster.directory)
-        identity = authority.issue("node")
-        cluster.flags += [*identity.flags(), "--tls-ca-cert-file", str(authority.certificate)]
-        cluster.connect_with_tls(authority, identity)
+        authority, _ = serve_mutual_tls(cluster)
         node = cluster.start()[1]
         node.client().set("k", "v")
         for path in ("/metrics", "/console", "/console.json"):

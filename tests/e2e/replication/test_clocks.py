@@ -9,9 +9,8 @@ import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest, coterie, long_test, usual_elections, wait_until
+from harness import BINARY, CLOCK_SHIM, PATIENCE_S, ClusterTest, coterie, long_test, usual_elections, wait_until
 
-SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
 HOUR = 3_600
 DAY = 24 * HOUR
 BEFORE_AUTOMATIC_RESETS = "--feature-level-max", "18"
@@ -27,14 +26,14 @@ def seconds_ahead(client):
     return client.time()[0] - time.time()
 
 
-@unittest.skipUnless(SHIM, "the preloaded shim is not built")
+@unittest.skipUnless(CLOCK_SHIM, "the preloaded shim is not built")
 class Clocks(ClusterTest):
     def cluster_with_clocks(self, count=3, flags=(), shards=0):
         cluster = self.cluster(count, flags, start=False, shards=shards)
         self.leaps = {}
         for node in cluster.nodes:
             clocks = cluster.directory / f"{node.number}.clocks"
-            node.environment = {"LD_PRELOAD": SHIM, "COTERIE_SHIM_CLOCKS_FILE": str(clocks)}
+            node.environment = {"LD_PRELOAD": CLOCK_SHIM, "COTERIE_SHIM_CLOCKS_FILE": str(clocks)}
             self.leaps[node] = [clocks, 0, 0]
             self.leap(node, 0, 0)
         return cluster.start()
@@ -74,8 +73,7 @@ class Clocks(ClusterTest):
         node = self.cluster_with_clocks(1)[1]
         node.client().execute_command("ACL", "SETUSER", "default", "-@admin")
         self.be_ahead_for_a_moment(node.cluster)
-        node.restart()
-        node.cluster.wait_ready()
+        node.cluster.restart()
         client, refusals = node.client(), []
 
         def store():
@@ -99,8 +97,7 @@ class Clocks(ClusterTest):
         self.assertRegex(complaint(node, "clock"), "log time is 24 hours ahead .* Send COTERIE RESETTIME")
         self.assertEqual(client.execute_command("COTERIE", "RESETTIME"), "OK")
         self.assertTrue(client.set("session", "ann", exat=int(time.time()) + HOUR // 2))
-        node.restart()
-        node.cluster.wait_ready()
+        node.cluster.restart()
         self.assertAlmostEqual(client.ttl("session"), HOUR // 2, delta=30)
         self.assertAlmostEqual(client.ttl("before"), DAY + HOUR, delta=30)
         self.assertTrue(70 < client.ttl("lock") <= 200)
@@ -140,8 +137,7 @@ class Clocks(ClusterTest):
         client.flushall()
         wait_until(lambda: "index:" in coterie("backup", "list", "--from", place, "--find", "FLUSHALL").stdout, "the log to be shipped", step_s=0.2)
         restored = self.cluster(1, start=False)
-        done = coterie("restore", "--from", place, "--data", restored[1].data, "--at", moment)
-        self.assertEqual(done.returncode, 0, done)
+        coterie("restore", "--from", place, "--data", restored[1].data, "--at", moment, code=0)
         client = restored.start()[1].client()
         self.assertEqual(client.exists("any", "wanted"), 2)
         self.assertLess(abs(seconds_ahead(client)), 5)
@@ -193,14 +189,11 @@ class Clocks(ClusterTest):
         sleeper = leader.client(retry=None, socket_timeout=PATIENCE_S)
         sleeper.set("x", "old")
         connection = sleeper.connection_pool.get_connection("GET")
+        others = cluster.followers()
         leader.pause()
-        try:
-            others = [n for n in cluster.nodes if n is not leader]
-            wait_until(lambda: others[0].client().set("x", "new"), "the others to go on")
-            connection.send_command("GET", "x")
-        finally:
-            self.leap(leader, HOUR, HOUR)
-            for node in others:
-                self.leap(node, HOUR, HOUR)
-            leader.resume()
+        wait_until(lambda: others[0].client().set("x", "new"), "the others to go on")
+        connection.send_command("GET", "x")
+        for node in cluster.nodes:
+            self.leap(node, HOUR, HOUR)
+        leader.resume()
         self.assertEqual(connection.read_response(), "new")

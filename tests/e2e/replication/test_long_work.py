@@ -36,15 +36,10 @@ def slow_reads(node, seconds):
     return [SLOW_READ] * runs_for(node, seconds, SLOW_READ)
 
 
-def send_loops(node, command, count):
-    """Sends them as one transaction, which one turn executes. Returns the connection without waiting."""
+def run_loops(node, command, count):
+    """As one transaction, which one turn executes."""
     connection = patient(node).connection_pool.get_connection("MULTI")
     connection.send_packed_command(connection.pack_commands([("MULTI",), *[(command, LOOP, 0)] * count, ("EXEC",)]))
-    return connection
-
-
-def run_loops(node, command, count):
-    connection = send_loops(node, command, count)
     return [connection.read_response() for _ in range(count + 2)][-1]
 
 
@@ -104,8 +99,7 @@ class LongWork(ClusterTest):
     def test_a_leader_that_is_blocked_is_replaced(self):
         cluster = self.cluster(flags=["--enable-debug-command", "yes"])
         leader = cluster.leader()
-        connection = patient(leader).connection_pool.get_connection("DEBUG")
-        connection.send_command("DEBUG", "SLEEP", "60")
+        self.begin_request(leader, "DEBUG", "SLEEP", "60")
         self.wait_for_another_leader(cluster, leader)
 
     @usual_elections

@@ -10,7 +10,7 @@ import subprocess
 import redis
 
 import harness
-from harness import BINARY, EXIT_REMOVED, Background, ClusterTest, coterie, free_ports, long_test, use_tls, wait_until
+from harness import BINARY, EXIT_REMOVED, PATIENCE_S, ClusterTest, Counting, coterie, free_ports, long_test, use_tls, wait_until
 
 
 def listed(cluster, at=None):
@@ -32,20 +32,6 @@ def answers_without_a_majority(node):
         return []
 
 
-class Counting:
-    """Increments and reads a key at one node. Any error fails the test, and so does a lost or repeated write."""
-
-    def __init__(self, node):
-        self.client = node.client()
-        self.count = int(self.client.get("count") or 0)
-
-    def __call__(self, stop):
-        while not stop.wait(0.002):
-            self.count += 1
-            assert self.client.incr("count") == self.count
-            assert self.client.get("count") == str(self.count)
-
-
 class Members(ClusterTest):
     def assert_done(self, done, text):
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -59,13 +45,13 @@ class Members(ClusterTest):
     def test_from_one_to_five_and_back_without_an_error(self):
         cluster = self.cluster(1, joinable=True)
         cluster[1].client().set("before", "kept")
-        with Background(Counting(cluster[1])):
+        with Counting(cluster[1].client()) as growing:
             for node in [cluster.new_node().start() for _ in range(4)]:
                 cluster.wait_joined(node)
         wait_until(lambda: voters(cluster) == [1, 2, 3, 4, 5], "node 1 to list five voters")
         self.assertEqual(len({n.client().client_id() for n in cluster.nodes for _ in range(3)}), 15)
         survivor = cluster.followers()[-1]
-        with Background(Counting(survivor)):
+        with Counting(survivor.client(), growing.count):
             while len(cluster.members()) > 1:
                 leader = cluster.leader()
                 leaves = leader if leader is not survivor else cluster.followers()[0]
@@ -102,8 +88,7 @@ class Members(ClusterTest):
         cluster, other = self.cluster(1, joinable=True), self.cluster(1, joinable=True)
         other[1].client().set("own", "data")
         other[1].kill()
-        self.assertEqual(other[1].start("--join", cluster[1].url()).wait_exit(), 65)
-        self.assertIn("A node joins with an empty --data", other[1].log_text())
+        self.assert_exits(other[1].start("--join", cluster[1].url()), 65, "A node joins with an empty --data")
         self.assertEqual(other.start()[1].client().get("own"), "data")
 
     @long_test
@@ -117,8 +102,7 @@ class Members(ClusterTest):
         cluster.remove(cluster[2])
         cluster[1].kill()
         # Node 2 has recorded its removal. Node 3 was down, and hears of it from the first member that it meets.
-        self.assertEqual(cluster[2].start().wait_exit(), EXIT_REMOVED)
-        self.assertIn("node 2 was removed from its cluster", cluster[2].log_text())
+        self.assert_exits(cluster[2].start(), EXIT_REMOVED, "node 2 was removed from its cluster")
         cluster[3].start()
         wait_until(lambda: cluster[3].status()["replica"], "node 3 to answer")
         self.assertFalse(cluster[3].ready())
@@ -243,16 +227,13 @@ class Members(ClusterTest):
         self.assert_refused(cluster.member("set", cluster.addresses()), "there is no majority", 75)
         client = cluster[1].client()
         client.config_resetstat()
-        command = [BINARY, "member", "set", cluster.addresses(), "--url", cluster[1].url()]
-        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as run:
-            wait_until(lambda: any("coterie" in name for name in client.info("commandstats")), "the first request")
-            run.send_signal(signal.SIGSTOP)  # so that the election may take any time
-            try:
-                cluster[2].resume()
-                wait_until(cluster[1].ready, "the election")
-            finally:
-                run.send_signal(signal.SIGCONT)
-            self.assertEqual((run.communicate()[0], run.returncode), ("the members are already these\n", 0))
+        run = self.spawn(BINARY, "member", "set", cluster.addresses(), "--url", cluster[1].url(), log=self.folder / "log")
+        wait_until(lambda: any("coterie" in name for name in client.info("commandstats")), "the first request")
+        run.send_signal(signal.SIGSTOP)  # so that the election may take any time
+        cluster[2].resume()
+        wait_until(cluster[1].ready, "the election")
+        run.send_signal(signal.SIGCONT)
+        self.assertEqual((run.wait(PATIENCE_S), run.said()), (0, "the members are already these\n"))
 
     @long_test
     def test_set_before_a_restart_allows_only_the_highest_nodes_to_be_down(self):
@@ -275,8 +256,7 @@ class Members(ClusterTest):
             if was_down:
                 node.kill()
                 cluster.leader()
-            done = cluster.member("set", everybody.rpartition(",")[0])
-            self.assertEqual(done.returncode, 0, done.stderr)
+            cluster.member("set", everybody.rpartition(",")[0], code=0)
             if was_down:
                 self.assertEqual(cluster.member("set", everybody).returncode, 0)
                 node.start()
@@ -290,8 +270,7 @@ class Members(ClusterTest):
                 self.assertEqual(sorted(listed(cluster)), [1, 2])
                 self.assertEqual(cluster.member("set", everybody).returncode, 0)
             self.assertEqual(cluster.wait_joined(node).client().get("round"), str(was_down))
-        both = coterie("serve", "--check-config", "--set-aside-when-removed", "--join", node.url())
-        self.assertEqual((both.returncode, "exclude each other" in both.stderr), (64, True))
+        self.assert_refused(coterie("serve", "--check-config", "--set-aside-when-removed", "--join", node.url()), "exclude each other", 64)
 
     @long_test
     def test_what_cannot_work_is_refused_with_the_reason(self):
@@ -332,7 +311,7 @@ class Members(ClusterTest):
     def test_replace_a_dead_node_and_a_live_one(self):
         cluster = self.cluster(3)
         cluster[3].kill()
-        with Background(Counting(cluster[1])):
+        with Counting(cluster[1].client()):
             for old in (cluster[3], cluster[2]):
                 new = cluster.new_node()
                 words = ("replace", old.number, new.number, new.peer_address())
@@ -340,8 +319,7 @@ class Members(ClusterTest):
                 self.assertIn(old.number, voters(cluster))
                 new.start()
                 wait_until(lambda node=new: listed(cluster)[node.number]["state"] != "awaited", "the new node to be taken in")
-                new.kill()
-                new.start()
+                new.restart()
                 self.assert_done(cluster.member(*words), f"node {old.number} was removed")
                 cluster.wait_removed(old)
                 self.assertFalse(json.loads(cluster.member(*words, "--json").stdout)["changed"])
@@ -409,8 +387,7 @@ class Members(ClusterTest):
         first, second = cluster[1], cluster.new_node()
         certs, password = cluster.directory / "certs", cluster.directory / "password"
         password.write_text("s3cret\r\n")
-        subprocess.run([BINARY, "certs", "create", "--dir", certs, "--cluster", f"1={first.peer_address()},2={second.peer_address()}"],
-                       check=True, stdout=subprocess.DEVNULL)
+        self.coterie("certs", "create", "--dir", certs, "--cluster", f"1={first.peer_address()},2={second.peer_address()}")
         cluster.client_options = {"ssl": True, "ssl_ca_certs": str(certs / "ca.crt")}
         cluster.https = ssl.create_default_context(cafile=certs / "ca.crt")
         cluster.login_flags = ["--cacert", str(certs / "ca.crt"), "--user", "joiner", "--password-file", str(password)]
@@ -423,7 +400,6 @@ class Members(ClusterTest):
         first.client().execute_command("ACL", "SETUSER", "joiner", "on", ">s3cret", "+coterie|member")
         cluster.wait_joined(second)
         self.assertEqual(second.client().info("tls")["tls_peer_links_encrypted"], "yes")
-        second.kill()
-        second.start()
+        second.restart()
         cluster.wait_ready()
         cluster.remove(second)

@@ -17,19 +17,17 @@ class Pause(ClusterTest):
         sleeper.set("x", "old")
         leader.pause()
         paused = time.monotonic()
-        try:
-            others = [n for n in cluster.nodes if n is not leader]
-            new_leader = wait_until(lambda: self.leader_of(others, leader), "another leader")
-            # Long enough for its connections to be given up, and the world goes on without it.
-            client, count = new_leader.client(), 0
-            while count == 0 or time.monotonic() < paused + 10:
-                count += 1
-                client.set("x", count)
-            # Asked while it sleeps, so that the question is the first thing it finds.
-            sleeper_connection = sleeper.connection_pool.get_connection("GET")
-            sleeper_connection.send_command("GET", "x")
-        finally:
-            leader.resume()
+        others = [n for n in cluster.nodes if n is not leader]
+        new_leader = wait_until(lambda: self.leader_of(others, leader), "another leader")
+        # Long enough for its connections to be given up, and the world goes on without it.
+        client, count = new_leader.client(), 0
+        while count == 0 or time.monotonic() < paused + 10:
+            count += 1
+            client.set("x", count)
+        # Asked while it sleeps, so that the question is the first thing it finds.
+        sleeper_connection = sleeper.connection_pool.get_connection("GET")
+        sleeper_connection.send_command("GET", "x")
+        leader.resume()
         self.assertEqual(sleeper_connection.read_response(), str(count))
         wait_until(lambda: leader.status()["role"] == "follower", "the sleeper to follow")
 
@@ -45,17 +43,14 @@ class Pause(ClusterTest):
         cluster = self.cluster(flags=["--request-timeout", "1s"])
         wait_until(lambda: cluster[1].client().set("x", "1"), "a write within the short timeout")
         leader = cluster.leader()
-        client = leader.client(retry=None)
-        for node in cluster.nodes:
-            if node is not leader:
-                node.pause()
-        try:
-            with self.assertRaisesRegex(redis.ResponseError, "CLUSTERDOWN not executed"):
-                client.get("x")
-            self.assertFalse(leader.ready())
-        finally:
-            for node in cluster.nodes:
-                node.resume()
+        client, followers = leader.client(retry=None), cluster.followers()
+        for node in followers:
+            node.pause()
+        with self.assertRaisesRegex(redis.ResponseError, "CLUSTERDOWN not executed"):
+            client.get("x")
+        self.assertFalse(leader.ready())
+        for node in followers:
+            node.resume()
         wait_until(leader.ready, "the majority to be back")
         self.assertEqual(wait_until(lambda: [client.get("x")], "a read within the short timeout"), ["1"])
 

@@ -1,11 +1,11 @@
 """Before there is a cluster: requests wait for it, within their time, as they wait in every other pause."""
 
-import threading
+import select
 import time
 
 import redis
 
-from harness import PATIENCE_S, ClusterTest, wait_until
+from harness import ClusterTest, wait_until
 
 
 class BeforeTheCluster(ClusterTest):
@@ -13,24 +13,15 @@ class BeforeTheCluster(ClusterTest):
         cluster = self.cluster(start=False)
         first = cluster[1].start()
         wait_until(lambda: first.client().ping(), "node 1 to answer PING")
-        replies = []
-
-        def ask():
-            client = first.client(socket_timeout=PATIENCE_S)
-            pipe = client.pipeline(transaction=False)
-            replies.extend(pipe.set("early", "1").incr("early").get("early").execute())
-
-        asking = threading.Thread(target=ask)
-        asking.start()
+        wire = self.wire(first)
+        wire.send(["SET", "early", 1], ["INCR", "early"], ["GET", "early"])
         # The request has arrived, and is held.
-        wait_until(lambda: any(c["cmd"] == "get" for c in first.client().client_list()),
-                   "the request to arrive")
-        self.assertEqual(replies, [])
+        wait_until(lambda: any(c["cmd"] == "get" for c in first.client().client_list()), "the request to arrive")
+        self.assertEqual(select.select([wire.socket], [], [], 0)[0], [])
         self.assertEqual(first.client().info("persistence")["loading"], 1)
         cluster[2].start()
         cluster[3].start()
-        asking.join(timeout=PATIENCE_S)
-        self.assertEqual(replies, [True, 2, "2"])
+        self.assertEqual([wire.read() for _ in range(3)], ["+OK", ":2", "2"])
         self.assertEqual(first.client().info("persistence")["loading"], 0)
         cluster.wait_same_state()
 
@@ -40,8 +31,7 @@ class BeforeTheCluster(ClusterTest):
         wait_until(lambda: node.client().ping(), "node 1 to answer PING")
         for command in (["SET", "k", "v"], ["GET", "k"]):
             began = time.monotonic()
-            with self.assertRaises(redis.exceptions.BusyLoadingError) as caught:
+            with self.assertRaisesRegex(redis.exceptions.BusyLoadingError, "not in a cluster yet"):
                 node.client(retry_on_error=[]).execute_command(*command)
             self.assertGreaterEqual(time.monotonic() - began, 0.69)
-            self.assertIn("not in a cluster yet", str(caught.exception))
         self.assertEqual(node.terminate(), 0)

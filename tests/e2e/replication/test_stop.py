@@ -36,8 +36,8 @@ class Stop(ClusterTest):
 
         return Background(count)
 
-    def end(self, node, number=None, twice=False):
-        number = number or self.random.choice([signal.SIGTERM, signal.SIGINT])
+    def end(self, node, twice=False):
+        number = self.random.choice([signal.SIGTERM, signal.SIGINT])
         node.send(number)
         if twice:
             threading.Event().wait(self.random.random() * 0.01)
@@ -95,17 +95,8 @@ class Stop(ClusterTest):
         cluster = self.cluster(1)
         node = cluster[1]
         for twice in (False, True):
-            ended = []
-
-            def wait(_):
-                try:
-                    ended.append(node.client(retry=None, socket_timeout=30).blpop("nothing", timeout=0))
-                except redis.RedisError as error:
-                    ended.append(error)
-
-            with Background(wait):
-                wait_until(lambda: any(c["cmd"] == "blpop" for c in node.client().client_list()), "BLPOP to wait")
-                self.end(node, twice=twice)
-                wait_until(lambda: ended, "its client to hear of it")
-            self.assertIsInstance(ended[0], redis.RedisError)
+            waiter = self.begin_request(node, "BLPOP", "nothing", 0)
+            wait_until(lambda: any(c["cmd"] == "blpop" for c in node.client().client_list()), "BLPOP to wait")
+            self.end(node, twice=twice)
+            self.assertRaises((redis.ConnectionError, redis.ResponseError), waiter.read_response)
             node.start().wait_ready()

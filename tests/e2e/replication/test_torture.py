@@ -1,6 +1,7 @@
 """coterie torture: real faults are borne and leave no process behind; the checkers report a store that loses what it has
 acknowledged, and none that does not."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -11,7 +12,7 @@ import subprocess
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest, Forwarder, coterie, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, EtcdCluster, coterie, wait_until
 
 KINDS = {"kill", "kill-all", "pause", "wipe", "sync", "full", "cut", "one-way", "delay", "narrow", "reset"}
 
@@ -19,26 +20,25 @@ KINDS = {"kill", "kill-all", "pause", "wipe", "sync", "full", "cut", "one-way", 
 def processes_of(folder):
     """The processes whose command lines name this folder: the nodes of a run that lives there."""
     found = []
-    for entry in pathlib.Path("/proc").iterdir():
-        if entry.name.isdigit():
-            try:
-                if str(folder).encode() in (entry / "cmdline").read_bytes():
-                    found.append(int(entry.name))
-            except OSError:
-                pass
+    for file in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+        with contextlib.suppress(OSError):
+            if str(folder).encode() in file.read_bytes():
+                found.append(int(file.parent.name))
     return found
 
 
 class TortureTest(ClusterTest):
-    def begin(self, *flags, environment=None):
-        return self.spawn(BINARY, "torture", *flags, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={**os.environ, **(environment or {})})
+    def begin(self, *flags):
+        """Its temporary files are in the test's folder."""
+        return self.spawn(BINARY, "torture", *flags, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={**os.environ, "TMPDIR": self.folder})
 
-    def end(self, process, patience_s=180):
+    def end(self, process, code, patience_s=180):
         output, _ = process.communicate(timeout=patience_s)
-        return process.returncode, output
+        self.assertEqual(process.returncode, code, output)
+        return output
 
-    def torture(self, *flags):
-        return self.end(self.begin(*flags))
+    def torture(self, *flags, code=0):
+        return self.end(self.begin(*flags), code)
 
     def read_until(self, process, words):
         for line in process.stdout:
@@ -46,17 +46,9 @@ class TortureTest(ClusterTest):
                 return
         self.fail(f"it ended without saying: {words}")
 
-    def server(self, *command):
-        """A server of another kind; its output is in the folder."""
-        return self.spawn(*command, cwd=self.folder, stdin=subprocess.DEVNULL, log=self.folder / "server.log")
-
     def redis_server(self, *flags):
-        port, = free_ports(1)
-        process = self.server("redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", *flags)
-        client = redis.Redis(port=port, decode_responses=True)
-        self.addCleanup(client.close)
-        wait_until(client.ping, "redis-server to answer")
-        return process, client, port
+        server = self.start_redis(*flags)
+        return server.process, self.enterContext(redis.Redis(port=server.port, decode_responses=True)), server.port
 
 
 class OurOwn(TortureTest):
@@ -64,9 +56,8 @@ class OurOwn(TortureTest):
         keep = self.folder / "nodes"
         history = self.folder / "history.jsonl"
         page = self.folder / "run.html"
-        code, output = self.torture("--nodes", "3", "--seconds", "15", "--seed", "1", "--keep", str(keep),
-                                    "--history", str(history), "--html", str(page))
-        self.assertEqual(code, 0, output)
+        output = self.torture("--nodes", "3", "--seconds", "15", "--seed", "1", "--keep", str(keep),
+                              "--history", str(history), "--html", str(page))
         self.assertIn("\nholds\n", output)
         told = next(line for line in output.splitlines() if line.startswith("faults: "))
         parts = told.removeprefix("faults: ").split(", ")
@@ -87,17 +78,15 @@ class OurOwn(TortureTest):
 
     def test_transactions_hold_while_slots_move(self):
         history = self.folder / "history.jsonl"
-        code, output = self.torture("--workload", "list-append", "--nodes", "3", "--shards", "2", "--seconds", "5", "--clients", "4",
-                                    "--faults", "kill", "--seed", "1", "--history", str(history))
-        self.assertEqual(code, 0, output)
+        output = self.torture("--workload", "list-append", "--nodes", "3", "--shards", "2", "--seconds", "5", "--clients", "4",
+                              "--faults", "kill", "--seed", "1", "--history", str(history))
         self.assertRegex(output, r"\n[1-9]\d* transactions with appends committed\nmoves: .*; [1-9]\d* slots and .*\nholds\n")
         coterie("check", history, "--model", "list-append", code=0)
 
     def test_kills_pauses_and_cuts_aim_at_the_leader(self):
         keep = self.folder / "nodes"
-        code, output = self.torture("--nodes", "3", "--seconds", "12", "--faults", "kill,pause,cut", "--seed", "5",
-                                    "--keep", str(keep))
-        self.assertEqual(code, 0, output)
+        output = self.torture("--nodes", "3", "--seconds", "12", "--faults", "kill,pause,cut", "--seed", "5",
+                              "--keep", str(keep))
         planned = output.count(", aimed at the leader")
         hit = re.findall(r"^\+.*: (?:kill|pause|cut) node (\d) \(leader\)", output, re.MULTILINE)
         self.assertGreaterEqual(planned, 2, output)
@@ -116,14 +105,12 @@ class OurOwn(TortureTest):
     def test_what_is_violated_is_drawn(self):
         """A node's data are taken away while it is down: acknowledged writes are lost, which the checkers see and the picture shows."""
         page = self.folder / "run.html"
-        process = self.begin("--nodes", "1", "--seconds", "24", "--faults", "kill", "--seed", "2", "--html", str(page),
-                             environment={"TMPDIR": str(self.folder)})
+        process = self.begin("--nodes", "1", "--seconds", "24", "--faults", "kill", "--seed", "2", "--html", str(page))
         self.read_until(process, "the cluster is ready")
         self.read_until(process, "kill node")
         data = next(self.folder.glob("coterie-torture-running-*/1/data"))
         shutil.rmtree(data)
-        code, output = self.end(process)
-        self.assertEqual(code, 1, output)
+        output = self.end(process, 1)
         self.assertIn("VIOLATED: ", output)
         self.assertRegex(output, rf"drawn in {page}: [\d.]+ s to [\d.]+ s of [\d.]+ s, around what is violated")
         drawn = page.read_text()
@@ -134,20 +121,16 @@ class OurOwn(TortureTest):
     def test_a_signal_ends_it_and_leaves_nothing(self):
         for number in (signal.SIGTERM, signal.SIGINT):
             with self.subTest(number.name):
-                process = self.begin("--nodes", "3", "--seconds", "600", "--seed", "7",
-                                     environment={"TMPDIR": str(self.folder)})
+                process = self.begin("--nodes", "3", "--seconds", "600", "--seed", "7")
                 self.read_until(process, "the cluster is ready")
                 self.assertEqual(len(processes_of(self.folder)), 3)
                 process.send_signal(number)
-                code, output = self.end(process, PATIENCE_S)
-                self.assertEqual(code, 3, output)
-                self.assertIn("interrupted", output)
+                self.assertIn("interrupted", self.end(process, 3, PATIENCE_S))
                 self.assertEqual(processes_of(self.folder), [])
                 self.assertEqual(list(self.folder.iterdir()), [])
 
     def test_its_own_sudden_end_takes_the_nodes_with_it(self):
-        process = self.begin("--nodes", "3", "--seconds", "600", "--faults", "pause", "--seed", "7",
-                             environment={"TMPDIR": str(self.folder)})
+        process = self.begin("--nodes", "3", "--seconds", "600", "--faults", "pause", "--seed", "7")
         self.read_until(process, "the cluster is ready")
         self.read_until(process, "pause node")
         self.assertNotEqual(processes_of(self.folder), [])
@@ -156,38 +139,34 @@ class OurOwn(TortureTest):
         wait_until(lambda: not processes_of(self.folder), "the nodes to be gone, paused ones too")
 
     def test_what_a_killed_run_has_left_the_next_one_removes(self):
-        here = {"TMPDIR": str(self.folder)}
-        living = self.begin("--nodes", "1", "--seconds", "600", "--faults", "none", environment=here)
+        living = self.begin("--nodes", "1", "--seconds", "600", "--faults", "none")
         self.read_until(living, "the cluster is ready")
         its_own = set(self.folder.iterdir())
-        killed = self.begin("--nodes", "2", "--seconds", "600", "--faults", "none", environment=here)
+        killed = self.begin("--nodes", "2", "--seconds", "600", "--faults", "none")
         self.read_until(killed, "the cluster is ready")
         killed.kill()
         killed.wait()
         left, = set(self.folder.iterdir()) - its_own
         wait_until(lambda: not processes_of(left), "its nodes to be gone")
-        code, output = self.end(self.begin("--nodes", "1", "--seconds", "1", "--faults", "none", environment=here))
-        self.assertEqual(code, 0, output)
+        self.torture("--nodes", "1", "--seconds", "1", "--faults", "none")
         self.assertEqual(set(self.folder.iterdir()), its_own, "but not those of a run that lives")
         self.assertEqual(len(processes_of(self.folder)), 1)
         living.send_signal(signal.SIGTERM)
-        self.end(living, PATIENCE_S)
+        self.end(living, 3, PATIENCE_S)
         self.assertEqual(list(self.folder.iterdir()), [])
 
     def test_a_node_that_ends_by_itself_is_told(self):
-        process = self.begin("--nodes", "3", "--seconds", "600", "--faults", "none",
-                             environment={"TMPDIR": str(self.folder)})
+        process = self.begin("--nodes", "3", "--seconds", "600", "--faults", "none")
         self.read_until(process, "the cluster is ready")
         os.kill(processes_of(self.folder)[0], signal.SIGABRT)
-        code, output = self.end(process)
-        self.assertEqual(code, 1, output)
+        output = self.end(process, 1)
         self.assertRegex(output, r"STALLED: node \d has ended by itself: killed by signal 6")
         self.assertRegex(output, r"node \d: (leader|follower), leader \d, term")
         self.assertIn("--seed", output)
         self.assertEqual(processes_of(self.folder), [])
         # What is to be seen is there, and stays: the next run does not take it for a dead one's.
         kept = pathlib.Path(re.search(r"history, is in (.*)", output)[1])
-        self.end(self.begin("--nodes", "1", "--seconds", "1", "--faults", "none", environment={"TMPDIR": str(self.folder)}))
+        self.torture("--nodes", "1", "--seconds", "1", "--faults", "none")
         self.assertEqual(list(self.folder.iterdir()), [kept])
         self.assertGreater((kept / "1.log").stat().st_size, 0)
 
@@ -204,39 +183,32 @@ class OurOwn(TortureTest):
             (["--target", "redis://127.0.0.1:1", "--shards", "2"], "exclude each other"),
             (["--target", "etcd://127.0.0.1:1", "--workload", "list-append"], "no lists"),
         ]:
-            code, output = self.torture(*flags)
-            self.assertEqual(code, 64, output)
-            self.assertIn(words, output)
+            self.assertIn(words, self.torture(*flags, code=64))
 
 
 class Others(TortureTest):
     def test_redis_alone_holds(self):
         _, client, port = self.redis_server()
         history = self.folder / "history.jsonl"
-        code, output = self.torture("--target", f"redis://127.0.0.1:{port}", "--seconds", "5", "--history", str(history))
-        self.assertEqual(code, 0, output)
+        output = self.torture("--target", f"redis://127.0.0.1:{port}", "--seconds", "5", "--history", str(history))
         self.assertIn("\nholds\n", output)
         self.assertGreater(len(history.read_text().splitlines()), 300)
         # What is there now would be reported as a violation that is none.
-        code, output = self.torture("--target", f"redis://127.0.0.1:{port}", "--seconds", "1")
-        self.assertEqual(code, 69, output)
-        self.assertIn("--flush", output)
+        self.assertIn("--flush", self.torture("--target", f"redis://127.0.0.1:{port}", "--seconds", "1", code=69))
         self.assertGreater(client.dbsize(), 0)
-        code, output = self.torture("--target", f"redis://127.0.0.1:{port}", "--seconds", "2", "--flush")
-        self.assertEqual(code, 0, output)
+        self.torture("--target", f"redis://127.0.0.1:{port}", "--seconds", "2", "--flush")
 
     def test_only_the_database_of_the_url_is_flushed_and_used(self):
         _, client, port = self.redis_server()
         client.set("kept", 1)
-        code, output = self.torture("--target", f"redis://127.0.0.1:{port}/1", "--seconds", "2", "--flush")
-        self.assertEqual((code, client.exists("kept"), client.dbsize()), (0, 1, 1), output)
+        output = self.torture("--target", f"redis://127.0.0.1:{port}/1", "--seconds", "2", "--flush")
+        self.assertEqual((client.exists("kept"), client.dbsize()), (1, 1), output)
 
     def test_transactions_on_a_redis_hold_until_a_list_is_lost(self):
         _, _, port = self.redis_server()
         flags = ["--target", f"redis://127.0.0.1:{port}", "--workload", "list-append", "--clients", "2", "--rate", "1000"]
         history = self.folder / "history.jsonl"
-        code, output = self.torture(*flags, "--seconds", "2", "--history", str(history))
-        self.assertEqual(code, 0, output)
+        self.torture(*flags, "--seconds", "2", "--history", str(history))
         operations = [json.loads(line) for line in history.read_text().splitlines()]
         last = next(one for one in reversed(operations) if one["op"] == "lrange" and one.get("result"))
         last["result"] = []
@@ -247,24 +219,8 @@ class Others(TortureTest):
         self.assertEqual(verdict["anomalies"][0]["transactions"][1], last)
 
     def test_etcd_holds(self):
-        client_port, peer_port = free_ports(2)
-        url = f"http://127.0.0.1:{client_port}"
-        peer = f"http://127.0.0.1:{peer_port}"
-        self.server("etcd", "--data-dir", str(self.folder / "etcd"), "--listen-client-urls", url,
-                    "--advertise-client-urls", url, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                    "--initial-cluster", f"default={peer}")
-        target = f"etcd://127.0.0.1:{client_port}"
-        code = 69
-        output = ""
-
-        def answered():
-            nonlocal code, output
-            code, output = self.torture("--target", target, "--seconds", "5")
-            return code != 69
-
-        wait_until(answered, "etcd to answer")
-        self.assertEqual(code, 0, output)
-        self.assertIn("\nholds\n", output)
+        etcd = self.enterContext(contextlib.closing(EtcdCluster(1)))
+        self.assertIn("\nholds\n", self.torture("--target", f"etcd://127.0.0.1:{etcd.leader_port()}", "--seconds", "5"))
 
     def test_redis_that_loses_acknowledged_writes_is_convicted(self):
         """Redis replicates after it has answered: what the replica has not yet received is lost with the primary. How much
@@ -272,12 +228,10 @@ class Others(TortureTest):
         passes it, as a slow network would, before the primary is killed and the replica is promoted. Clients reach the
         servers through a virtual address, which is moved to the replica as a failover does."""
         primary, primary_client, primary_port = self.redis_server()
-        link = Forwarder(primary_port)
-        self.addCleanup(link.close)
+        link = self.forwarder(primary_port)
         _, replica_client, replica_port = self.redis_server("--replicaof", f"127.0.0.1 {link.port}")
         wait_until(lambda: replica_client.info("replication")["master_link_status"] == "up", "replication")
-        address = Forwarder(primary_port)
-        self.addCleanup(address.close)
+        address = self.forwarder(primary_port)
         history = self.folder / "history.jsonl"
         process = self.begin("--target", f"redis://127.0.0.1:{address.port}", "--seconds", "10", "--history", str(history))
 
@@ -293,8 +247,7 @@ class Others(TortureTest):
         primary.wait()
         replica_client.execute_command("REPLICAOF", "NO", "ONE")
         address.move(replica_port)
-        code, output = self.end(process)
-        self.assertEqual(code, 1, output)
+        output = self.end(process, 1)
         self.assertIn("VIOLATED: ", output)
         self.assertRegex(output, r"\n +client \d+  \w+ .* -> ", "the operations that show it")
         self.assertEqual(subprocess.run([BINARY, "check", str(history)], capture_output=True).returncode, 1)
@@ -305,6 +258,5 @@ class Others(TortureTest):
         wait_until(lambda: client.dbsize() > 0, "the clients to be at work")
         server.kill()
         server.wait()
-        code, output = self.end(process)
-        self.assertEqual(code, 1, output)
+        output = self.end(process, 1)
         self.assertIn("STALLED: ", output)

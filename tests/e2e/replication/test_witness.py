@@ -1,12 +1,10 @@
 """A voter that stores the log and holds no data (docs/operate/witness.md)."""
 
 import json
-import urllib.error
-import urllib.request
 
 import redis
 
-from harness import ClusterTest, coterie, long_test, wait_until
+from harness import ClusterTest, coterie, get, long_test, wait_until
 
 LARGE = "x" * 1_000_000
 
@@ -37,8 +35,7 @@ class Witness(ClusterTest):
             with self.assertRaisesRegex(redis.ResponseError, "is a witness", msg=command):
                 witness.execute_command(*command.split())
         self.assertEqual(witness.info("replication")["role"], "slave")
-        with self.assertRaisesRegex(urllib.error.HTTPError, "503"):
-            urllib.request.urlopen(f"http://127.0.0.1:{cluster[3].http_port}/readyz")
+        self.assertEqual(get(cluster[3], "/readyz")[0], 503)
         self.assertNotIn(str(cluster[3].resp_port), str(leader.client().execute_command("CLUSTER", "SLOTS")))
         self.assertRaises(redis.ResponseError, leader.client().execute_command, "COTERIE", "TRANSFER", 3)
         self.assertEqual(coterie("status", "--url", leader.url()).returncode, 0)
@@ -76,8 +73,7 @@ class Witness(ClusterTest):
         self.assertIn("one witness at most", cluster.member("add", 4, successor.peer_address(), "--witness").stderr)
         successor.start()
         for _ in range(2):
-            done = cluster.member("replace", 3, 4, successor.peer_address())
-            self.assertEqual(done.returncode, 0, done.stderr)
+            cluster.member("replace", 3, 4, successor.peer_address(), code=0)
         cluster.wait_removed(witness)
         self.assertEqual(roles(cluster)[4], "witness")
         cluster.remove(cluster[2])
@@ -91,8 +87,7 @@ class Witness(ClusterTest):
             node.terminate()
         cluster[2].wipe()
         cluster[3].wipe()
-        done = coterie("recover", "--data", cluster[1].data, "--accept-loss")
-        self.assertEqual(done.returncode, 0, done.stderr)
+        self.coterie("recover", "--data", cluster[1].data, "--accept-loss")
         cluster[1].start()
         cluster[3].start()
         cluster[1].wait_logged("node 3 waits to be added as a witness: a witness needs two voters")
@@ -107,15 +102,13 @@ class Witness(ClusterTest):
         cluster = self.cluster(witness=3)
         cluster[1].client().set("key", "kept")
         for words in ["--to"], ["--to"], ["verify", "--from"]:
-            done = coterie("backup", *words, cluster.directory / "backup", "--url", cluster[3].url())
-            self.assertEqual(done.returncode, 0, done.stderr)
+            done = coterie("backup", *words, cluster.directory / "backup", "--url", cluster[3].url(), code=0)
         self.assertIn("keys: 1,", done.stdout)
 
     def test_it_has_the_users_and_can_be_drained(self):
         cluster = self.cluster(witness=3)
         for words in ["drain", 3], ["drain", 3, "--undo"]:
-            done = coterie(*words, "--url", cluster[1].url())
-            self.assertEqual(done.returncode, 0, done.stderr)
+            self.coterie(*words, "--url", cluster[1].url())
         admin = cluster[1].client()
         admin.execute_command("ACL", "SETUSER", "operator", "on", ">secret", "+@all", "~*")
         admin.execute_command("ACL", "SETUSER", "default", "off")

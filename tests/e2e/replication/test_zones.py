@@ -6,7 +6,7 @@ import re
 
 import redis
 
-from harness import ROOT, Background, ClusterTest, coterie, long_test, metrics, use_tls, wait_until
+from harness import ROOT, ClusterTest, Counting, coterie, long_test, metrics, use_tls, wait_until
 
 
 def frame_bytes(sender, receiver):
@@ -23,38 +23,26 @@ class Zones(ClusterTest):
         west.client().execute_command("ACL", "SETUSER", "ops", "on", ">secret", "+coterie")
         login = ["--url", f"rediss://ops:secret@127.0.0.1:{east.resp_port}", "--cacert", authority]
         cluster.make_leader(east)
-        counts = []
-
-        def count(stop):
-            client = west.client(retry=None)
-            while not stop.wait(0.005):
-                counts.append(client.incr("counter"))
-
         idle = east.client()
         idle.get("counter")
         idle_id = str(idle.client_id())
-        with Background(count):
-            drained = coterie("drain", "east", "--grace", "1s", *login)
-            self.assertEqual(drained.returncode, 0, drained)
+        with Counting(west.client(retry=None)):
+            drained = coterie("drain", "east", "--grace", "1s", *login, code=0)
             self.assertIn("2 of 3 voters are healthy: that is a majority. You can stop them", drained.stdout)
             self.assertFalse(east.ready())
             self.assertIsNot(cluster.leader(), east)
             self.assertNotIn(idle_id, [client["id"] for client in west.client().client_list()])
             self.assertRegex(coterie("status", *login).stdout, r"node zone .*\n1    east   follower .* draining\n2    west ")
-            east.kill()
-            east.start()
+            east.restart()
             wait_until(lambda: east.status().get("draining"), "the node to learn that it is drained")
             self.assertFalse(east.ready())
             self.assertEqual(json.loads(coterie("drain", "--json", *login).stdout)["drained"], ["east"])
             self.assertEqual(coterie("drain", "east", "--undo", *login).stdout, "zone east is in service again\n")
             wait_until(lambda: east.ready() and cluster.leader() is east, "the preferred zone to lead")
-        self.assertEqual(counts, list(range(1, len(counts) + 1)))
         self.assertEqual(north.client().info("coterie")["preferred_zone"], "east")
 
         north.kill()
-        unsafe = coterie("drain", 2, "--grace", "0s", *login)
-        self.assertEqual(unsafe.returncode, 1, unsafe)
-        self.assertIn("Do NOT stop them", unsafe.stdout)
+        self.assertIn("Do NOT stop them", coterie("drain", 2, "--grace", "0s", *login, code=1).stdout)
 
     def test_frames_are_compressed_only_between_zones_that_agree(self):
         cluster = self.cluster(4, start=False, zones=["a", "a", "b", "c"])
@@ -142,6 +130,4 @@ class Zones(ClusterTest):
                                (["serve", "--peer-compression", "maybe"], "yes|no"), (["drain", "--undo"], "needs the node or the zone"),
                                (["drain", "a", "--grace", "2h"], "--grace"), (["drain", "a/b"], "the name of a zone")]:
             with self.subTest(words):
-                said = coterie(*words)
-                self.assertEqual(said.returncode, 64)
-                self.assertIn(message, said.stderr)
+                self.assertIn(message, coterie(*words, code=64).stderr)

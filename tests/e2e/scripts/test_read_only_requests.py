@@ -37,16 +37,12 @@ class ReadOnlyRequests(ClusterTest):
         self.check_no_entries(cluster, lambda: sum(group["applied"] for group in cluster[1].status("DIGEST")["group_digests"]))
 
     def test_permissions_are_checked_again_at_exec(self):
-        admin = self.cluster(1)[1].client()
+        node = self.cluster(1)[1]
+        admin, wire = node.client(), self.wire(node)
         admin.execute_command("ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@all")
-        link = admin.connection_pool.make_connection()
-        self.addCleanup(link.disconnect)
-        for command in ("AUTH ann secret", "MULTI", "GET a", "GET b"):
-            link.send_command(command)
-            link.read_response()
+        self.assertEqual(wire.ask_all(["AUTH", "ann", "secret"], ["MULTI"], ["GET", "a"], ["GET", "b"]), ["+OK", "+OK", "+QUEUED", "+QUEUED"])
         admin.execute_command("ACL", "SETUSER", "ann", "resetkeys", "~a")
-        link.send_command("EXEC")
-        self.assertEqual([isinstance(one, redis.ResponseError) for one in link.read_response()], [False, True])
+        self.assertEqual([reply.startswith("-") for reply in wire.ask("EXEC")], [False, True])
 
     def test_readonly_does_not_make_them_stale(self):
         cluster = self.cluster(flags=["--request-timeout", "1s"])

@@ -84,11 +84,9 @@ class Audit(ClusterTest):
         folder = node.cluster.directory
         node.audit, authority = folder / "audit.log", Authority(folder)
         own = authority.issue("node")
-        (folder / "key").write_bytes(os.urandom(32))
-        (folder / "key").chmod(0o600)
         node.cluster.connect_with_tls(authority, authority.issue("default"))
         node.start("--audit-log", str(node.audit), *own.flags(), "--tls-ca-cert-file", str(authority.certificate), "--tls-auth-clients-user", "CN",
-                   "--encryption-key-file", str(folder / "key"), "--reset-default-user", "monday").cluster.wait_ready()
+                   *self.encryption_flags(), "--reset-default-user", "monday").cluster.wait_ready()
         self.assertTrue(node.client().ping())
         own.key.write_text("no key")
         node.send(signal.SIGHUP)
@@ -147,8 +145,8 @@ class Audit(ClusterTest):
         patient, gone = self.wire(leader), self.wire(leader)
         self.assertEqual(patient.ask("SET", "k", "v"), "+OK")
         number = gone.ask("CLIENT", "ID")[1:]
-        gone.send(["MULTI"], ["ACL", "SETUSER", "eve", "+@all"], ["CONFIG", "SET", "requirepas", SECRET], ["ACL", "SETUSER", f"app on >{SECRET}"])
-        self.assertEqual([gone.read() for _ in range(4)], ["+OK", "+QUEUED", "+QUEUED", "+QUEUED"])
+        replies = gone.ask_all(["MULTI"], ["ACL", "SETUSER", "eve", "+@all"], ["CONFIG", "SET", "requirepas", SECRET], ["ACL", "SETUSER", f"app on >{SECRET}"])
+        self.assertEqual(replies, ["+OK", "+QUEUED", "+QUEUED", "+QUEUED"])
         follower.kill()
         other.kill()
         gone.send(["EXEC"])
@@ -178,10 +176,9 @@ class Audit(ClusterTest):
     def test_a_flood_is_summarized_and_a_transaction_is_bounded(self):
         node = self.start()
         wire = self.wire(node)
-        wire.send(["MULTI"], *[["FLUSHDB"]] * 1_001, ["EXEC"])
-        self.assertRegex([wire.read() for _ in range(1_003)][-2], "at most 1000 commands")
-        wire.send(["ACL", "SETUSER", "bob", "on", "nopass", "+flushall"], ["AUTH", "bob", "x"], *[["GET", i] for i in range(1_000)], ["FLUSHALL"])
-        self.assertEqual([wire.read() for _ in range(1_003)][-1], "+OK")
+        self.assertRegex(wire.ask_all(["MULTI"], *[["FLUSHDB"]] * 1_001, ["EXEC"])[-2], "at most 1000 commands")
+        replies = wire.ask_all(["ACL", "SETUSER", "bob", "on", "nopass", "+flushall"], ["AUTH", "bob", "x"], *[["GET", i] for i in range(1_000)], ["FLUSHALL"])
+        self.assertEqual(replies[-1], "+OK")
         self.assertEqual(node.terminate(), 0)
         self.assertEqual([r.get("count") for r in matching(node.audit, event="denial", user="bob")], [None] * 20 + [980])
         self.expect(node, command="FLUSHALL", user="bob", outcome="ok")
@@ -210,16 +207,13 @@ class Audit(ClusterTest):
         old.write_bytes(b"".join(lines))
         self.assertIn(hashlib.sha256(lines[-1].rstrip()).hexdigest(), coterie("audit", "verify", old).stdout)
         old.write_bytes(b"".join(lines[:1] + lines[2:]))
-        broken = coterie("audit", "verify", old)
-        self.assertEqual((broken.returncode, "line 2 does not follow line 1" in broken.stderr), (1, True))
+        self.assertIn("line 2 does not follow line 1", coterie("audit", "verify", old, code=1).stderr)
 
     def test_what_cannot_be_recorded_is_not_executed(self):
-        node = self.cluster(1, start=False)[1]
-        node.start("--audit-log", "/dev/full").cluster.wait_ready()
+        node = self.cluster(1, ["--audit-log", "/dev/full"])[1]
         node.wait_logged("cannot write the audit log")
         wire = self.wire(node)
-        wire.send(["SET", "k", "v"], ["FLUSHALL"], ["MULTI"], ["FLUSHALL"], ["EXEC"], ["ACL", "DELUSER", "ann"], ["DBSIZE"])
-        replies = [wire.read() for _ in range(7)]
+        replies = wire.ask_all(["SET", "k", "v"], ["FLUSHALL"], ["MULTI"], ["FLUSHALL"], ["EXEC"], ["ACL", "DELUSER", "ann"], ["DBSIZE"])
         self.assertEqual([i for i, reply in enumerate(replies) if "--audit-accept-loss" in reply], [1, 3])
         self.assertEqual(replies[-2:], [":0", ":1"])
         self.assertEqual(node.terminate(), 74)
@@ -237,26 +231,22 @@ class Audit(ClusterTest):
         self.assertEqual(coterie("audit", "verify", log).returncode, 0)
 
     def test_users_do_not_change_while_no_disk_takes_the_record(self):
-        node = self.cluster(1, start=False)[1]
-        node.start().cluster.wait_ready()
+        node = self.cluster(1)[1]
         node.terminate()
         (node.data / "audit-waiting" / "in-the-way").mkdir(parents=True)
         node.start("--audit-log", "/dev/full").cluster.wait_ready()
         node.wait_logged("cannot write the audit log")
         wire = self.wire(node)
-        wire.send(["ACL", "SETUSER", "ann"])
-        self.assertIn("--audit-accept-loss", wire.read())
+        self.assertIn("--audit-accept-loss", wire.ask("ACL", "SETUSER", "ann"))
 
     @long_test
     def test_a_log_that_cannot_be_written_holds_up_nothing_if_that_is_accepted(self):
-        node = self.cluster(1, start=False)[1]
-        pipe = node.cluster.directory / "audit.pipe"
+        pipe = self.folder / "audit.pipe"
         os.mkfifo(pipe)
         self.addCleanup(os.close, os.open(pipe, os.O_RDWR))  # a reader that never reads
-        node.start("--audit-log", str(pipe), "--audit-accept-loss").cluster.wait_ready()
+        node = self.cluster(1, ["--audit-log", str(pipe), "--audit-accept-loss"])[1]
         client, wire = node.client(), self.wire(node)
-        wire.send(*[["CLIENT", "KILL", *["ADDR", "\\" * 1_000] * 5]] * 450)  # 9 MB of records, once it is escaped
-        self.assertEqual({wire.read() for _ in range(450)}, {":0"})
+        self.assertEqual(set(wire.ask_all(*[["CLIENT", "KILL", *["ADDR", "\\" * 1_000] * 5]] * 450)), {":0"})  # 9 MB of records, once it is escaped
         self.assertTrue(client.set("k", "v"))
         stats = client.info("stats")
         self.assertLess(stats["audit_records_written"], 100)
@@ -264,5 +254,4 @@ class Audit(ClusterTest):
         node.wait_logged("cannot write the audit log")
         self.assertEqual(node.terminate(), 0)
         self.assertIn("audit records were not written", node.log_text())
-        recovered = coterie("recover", "--data", node.data, "--accept-loss", "--audit-log", "/dev/full")
-        self.assertEqual((recovered.returncode, "1 audit record was not written" in recovered.stderr), (0, True), recovered.stderr)
+        self.assertIn("1 audit record was not written", coterie("recover", "--data", node.data, "--accept-loss", "--audit-log", "/dev/full", code=0).stderr)

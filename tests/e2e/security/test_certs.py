@@ -10,7 +10,7 @@ import struct
 import subprocess
 import unittest
 
-from harness import CLOCK_SHIM, Authority, Background, ClusterTest, coterie, free_ports, free_ports_for_up, long_test, openssl, use_tls, wait_until
+from harness import CLOCK_SHIM, Authority, ClusterTest, Counting, coterie, files_below, free_ports, free_ports_for_up, long_test, openssl, use_tls, wait_until
 
 CLUSTER = "1=Node1.example:1,2=10.0.0.2:1,3=[2001:db8::3]:1"
 
@@ -35,9 +35,6 @@ class InAFolder(ClusterTest):
 
 
 class Certs(InAFolder):
-    def contents(self):
-        return {path: path.read_bytes() for path in self.certs.rglob("*") if path.is_file()}
-
     def verifies(self, name, authority, purpose, *more):
         command = ["openssl", "verify", "-x509_strict", "-check_ss_sig", "-auth_level", "3", "-purpose", purpose, "-CAfile", authority, *more, name]
         return subprocess.run(command, cwd=self.certs, capture_output=True).returncode == 0
@@ -68,9 +65,9 @@ class Certs(InAFolder):
         self.assertIn("ca.key is missing", self.coterie("certs", "create", "--dir", "certs/node-1", code=66))
         for lost in ("ca.key", "ca.crt"):
             (self.certs / lost).unlink()
-            before = self.contents()
+            before = files_below(self.certs)
             self.assertIn("ca.key is missing", self.coterie("certs", "create", "--cluster", CLUSTER, code=66))
-            self.assertEqual(self.contents(), before)
+            self.assertEqual(files_below(self.certs), before)
 
     def test_bad_input_is_named_and_writes_nothing(self):
         for cause, arguments in {
@@ -118,19 +115,15 @@ class Certs(InAFolder):
         cluster = self.cluster(start=False)
         self.certs = use_tls(cluster)
         cluster.start()
-        before, counts = self.contents(), []
+        before = files_below(self.certs)
         trusting_the_old = ssl.create_default_context(cafile=self.certs / "ca.crt")
-
-        def write(stop, client=cluster[1].client()):
-            while not stop.wait(0.01):
-                counts.append(client.incr("count"))
 
         def reloads():
             return [client.info("tls")[field] for client in watchers for field in ("tls_reloads", "tls_peer_reloads")]
 
         watchers = [node.client() for node in cluster.nodes]
         self.assertIn("rotate add", self.coterie("certs", "rotate", "reissue", "--dir", self.certs, code=65))
-        with Background(write):
+        with Counting(cluster[1].client()) as counting:
             for step in ("add", "reissue", "retire"):
                 seen = reloads()
                 self.coterie("certs", "rotate", step, "--dir", self.certs)
@@ -140,10 +133,9 @@ class Certs(InAFolder):
                 for node in cluster.nodes:
                     node.send(signal.SIGHUP)  # sooner than they would notice
                 wait_until(lambda: all(new > old for new, old in zip(reloads(), seen)), f"the nodes to reload after {step}")
-        self.assertEqual(counts, list(range(1, len(counts) + 1)))
-        self.assertEqual(self.contents().keys(), before.keys())
-        self.assertEqual([path for path, content in self.contents().items() if before[path] in content], [])
-        self.assertEqual(cluster[2].client().incr("count"), len(counts) + 1)
+        self.assertEqual(files_below(self.certs).keys(), before.keys())
+        self.assertEqual([path for path, content in files_below(self.certs).items() if before[path] in content], [])
+        self.assertEqual(cluster[2].client().incr("count"), counting.count + 1)
         with socket.create_connection(("127.0.0.1", cluster[3].resp_port)) as connection:
             self.assertRaises(ssl.SSLCertVerificationError, trusting_the_old.wrap_socket, connection, server_hostname="localhost")
 

@@ -2,12 +2,10 @@
 
 import hashlib
 import os
-import pathlib
 import re
 import shutil
 import signal
 import subprocess
-import tempfile
 
 from harness import ROOT, Background, ClusterTest, coterie, files_below, wait_until
 
@@ -203,14 +201,13 @@ class EncryptionTest(ClusterTest):
     def test_the_manuals_first_command_keeps_a_key(self):
         manual = (ROOT / "docs/secure/encryption.md").read_text()
         command = re.search(r"^    (.*>node\.key\))$", manual, re.MULTILINE)[1]
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        first, second = (subprocess.check_output(["sh", "-c", f"{command}; cat node.key"], cwd=folder) for _ in range(2))
+        first, second = (subprocess.check_output(["sh", "-c", f"{command}; cat node.key"], cwd=self.folder) for _ in range(2))
         self.assertEqual((len(first), second), (65, first))
 
     def test_the_manuals_recipe_for_a_rotation_keeps_a_key_of_any_form(self):
         manual = (ROOT / "docs/secure/encryption.md").read_text()
         recipe = re.search(r"^ +\($.*?^ +\)$", manual, re.MULTILINE | re.DOTALL).group()
-        path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "node.key"
+        path = self.folder / "node.key"
         raw, mark = b"\0\n" + os.urandom(30), b"\xef\xbb\xbf"
         for content in raw, raw + b"\r\n", mark + raw, raw.hex().encode(), mark + raw.hex().encode() + b"\r\n":
             path.write_bytes(content)

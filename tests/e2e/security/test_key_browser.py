@@ -65,11 +65,7 @@ class Access(BrowserTest):
         self.assertEqual(self.statuses(login=basic("default", "password")), [200] * 3)
 
     def test_yes_needs_a_secret(self):
-        cluster = self.cluster(1, WITH_LOGIN, start=False)
-        cluster.flags += publish(cluster.directory / "jwks.json", public_key("P-256"))
-        self.node = wait_for_users(cluster.start()[1])
-        self.admin = self.node.client()
-        self.admin.set("a:1", SECRET)
+        self.start([*WITH_LOGIN, *publish(self.folder / "jwks.json", public_key("P-256"))])
         self.admin.execute_command("ACL SETUSER open on nopass ~* +@all")
         alice = self.user("alice", "~* +@all")
         for login in (None, basic("default", "any"), basic("open", "any"), basic("alice", "wrong"), "Bearer " + token("alice", lasts_s=-60)):
@@ -132,11 +128,8 @@ class Access(BrowserTest):
         self.assertEqual(self.statuses(context=certified), [200] * 3)
 
     def test_the_audit_log_has_logins_and_denials(self):
-        cluster = self.cluster(1, WITH_LOGIN, start=False)
-        log = cluster.directory / "audit.log"
-        cluster.flags += ["--audit-log", str(log)]
-        node = wait_for_users(cluster.start()[1])
-        self.admin = node.client()
+        log = self.folder / "audit.log"
+        node = self.start([*WITH_LOGIN, "--audit-log", str(log)])
         reader = self.user("reader", "~a:* +@read -scan +coterie|status")
         self.assertEqual([ask(node, "value", reader, key="b:1")[0], ask(node, "scan", reader)[0]], [403, 403])
         expected = {("login", None, None), ("denial", "TYPE", "b:1"), ("denial", "SCAN", None)}

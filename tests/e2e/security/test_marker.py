@@ -1,6 +1,5 @@
 """With TLS and encryption at rest, a value appears neither on any port of a cluster nor in its data directories. Without them it appears in both."""
 
-import os
 import secrets
 
 from harness import Authority, ClusterTest, Forwarder
@@ -37,10 +36,7 @@ class Marker(ClusterTest):
 
         if encrypted:
             clients, peers = Authority(cluster.directory, "clients"), Authority(cluster.directory, "peers")
-            key = cluster.directory / "data.key"
-            key.write_bytes(os.urandom(32))
-            key.chmod(0o600)
-            cluster.flags = [*clients.issue("server").flags(), "--encryption-key-file", str(key), "--tls-peer-ca-cert-file", str(peers.certificate)]
+            cluster.flags = [*clients.issue("server").flags(), *self.encryption_flags(), "--tls-peer-ca-cert-file", str(peers.certificate)]
             cluster.connect_with_tls(clients)
             for node in cluster.nodes:
                 flags[node] += peers.issue(f"node{node.number}", names=[f"URI:coterie://node/{node.number}"]).flags("--tls-peer")

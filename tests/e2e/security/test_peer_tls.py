@@ -8,7 +8,7 @@ import ssl
 import struct
 import tempfile
 
-from harness import LONGER_THAN_SILENCE_S, PATIENCE_S, Authority, Background, ClusterTest, coterie, long_test, wait_until
+from harness import LONGER_THAN_SILENCE_S, PATIENCE_S, Authority, Background, ClusterTest, Counting, coterie, long_test, wait_until
 from replication.test_long_work import loops_for, run_loops
 
 WELCOME, UNKNOWN_NODE, TLS_REQUIRED, WRONG_CERTIFICATE = 0, 3, 5, 6
@@ -88,21 +88,16 @@ class PeerTlsTest(ClusterTest):
     @long_test
     def test_a_running_cluster_moves_to_tls_without_an_error_or_a_lost_write(self):
         cluster = self.cluster()
-        acknowledged = []
+        count = 0
 
         def restart(node, *flags):
-            client = cluster[node.number % 3 + 1].client()
-
-            def write(stop):
-                while not stop.wait(0.002):
-                    acknowledged.append(client.incr("count"))
-
-            with Background(write):
+            nonlocal count
+            with Counting(cluster[node.number % 3 + 1].client(), count) as counting:
                 self.assertEqual(node.terminate(), 0)
                 node.start(*self.install(node), *flags)
                 cluster.wait_ready()
-                before = len(acknowledged)
-                wait_until(lambda: len(acknowledged) > before, "a write after the restart")
+                counting.wait_for_more()
+            count = counting.count
 
         restart(cluster[1], "--tls-peer-mode", "optional")
         restart(cluster[2], "--tls-peer-mode", "optional")
@@ -115,8 +110,7 @@ class PeerTlsTest(ClusterTest):
             restart(node)
         self.wait_encrypted(cluster)
         self.assertEqual([links(node)["tls_peer_mode"] for node in cluster.nodes], ["required"] * 3)
-        self.assertEqual(acknowledged, list(range(1, len(acknowledged) + 1)))
-        self.assertEqual([int(node.client().get("count")) for node in cluster.nodes], [len(acknowledged)] * 3)
+        self.assertEqual([int(node.client().get("count")) for node in cluster.nodes], [count] * 3)
 
     @long_test
     def test_a_wrong_authority_leaves_an_optional_link_in_plaintext_until_it_is_corrected(self):

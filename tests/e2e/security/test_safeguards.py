@@ -14,8 +14,7 @@ MARKER = "a value that must stay protected"
 class Safeguards(ClusterTest):
     def secured(self, shards=0):
         cluster = self.cluster(start=False, shards=shards)
-        (cluster.directory / "key").write_text(os.urandom(32).hex())
-        self.password, self.key = ["--requirepass", "first"], ["--encryption-key-file", str(cluster.directory / "key")]
+        self.password, self.key = ["--requirepass", "first"], self.encryption_flags()
         cluster.client_options = {"password": "first"}
         for node in cluster.nodes:
             node.flags = self.password + self.key

@@ -1,10 +1,8 @@
 """Users that must be kept apart, with one group and with several: their feeds, their ONCE records, and the rules that they bring from Redis."""
 
-from socket import create_connection
-
 import redis
 
-from harness import PATIENCE_S, ClusterTest, wait_until
+from harness import ClusterTest, encode, wait_until
 
 RULES = "on >secret +@all -@dangerous +feed ~feeds:* &*".split()
 
@@ -88,21 +86,17 @@ class Tenants(ClusterTest):
         file = cluster.directory / "users.acl"
         file.write_text("user default on nopass ~* &* +@all\n")
         cluster[1].start("--aclfile", str(file))
-        connection = redis.Connection("127.0.0.1", cluster[1].resp_port, socket_timeout=PATIENCE_S)
-        self.addCleanup(connection.disconnect)
-        wait_until(lambda: connection.connect() is None, "the node to listen")
-        socket, replies = connection._sock, connection._sock.makefile("rb")
-        self.addCleanup(replies.close)
-        many_words = b"".join(connection.pack_command("MSET", *range(20)))
+        wire = wait_until(lambda: self.wire(cluster[1]), "the node to listen")
+        many_words = encode("MSET", *range(20))
         for request in (b"HELLO 3\r\n", many_words):
-            socket.sendall(request)
-            self.assertRegex(replies.readline(), b"^-LOADING")
+            wire.write(request)
+            self.assertRegex(wire.line(), "^-LOADING")
         for first in (b"SELECT 1", b"MULTI", b"WATCH k"):  # what follows them must never run alone
-            with create_connection(("127.0.0.1", cluster[1].resp_port), timeout=PATIENCE_S) as pipeline:
-                pipeline.sendall(first + b"\r\nSET k alone\r\n")
-                self.assertRegex(pipeline.makefile("rb").read(), b"^-LOADING.*\n$")
+            pipeline = self.wire(cluster[1])
+            pipeline.write(first + b"\r\nSET k alone\r\n")
+            self.assertRegex(pipeline.input.read(), b"^-LOADING.*\n$")
         for node in cluster.nodes[1:]:
             node.start()
         wait_until(lambda: cluster[1].client().set("k", "v"), "the users to be known")
-        socket.sendall(many_words)
-        self.assertEqual(replies.readline(), b"+OK\r\n")
+        wire.write(many_words)
+        self.assertEqual(wire.line(), "+OK")

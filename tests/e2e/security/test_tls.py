@@ -6,11 +6,9 @@ import signal
 import socket
 import ssl
 import tempfile
-import urllib.error
-import urllib.request
 
 import redis
-from harness import PATIENCE_S, Authority, ClusterTest, Identity, coterie, long_test, openssl, wait_until
+from harness import PATIENCE_S, Authority, ClusterTest, Identity, coterie, get, long_test, openssl, wait_until
 
 
 def receive_all(connection):
@@ -41,9 +39,8 @@ class TlsTest(ClusterTest):
         return path
 
     def node(self, *flags, server=None, started_by=()):
-        cluster = self.cluster(1, [*(server or self.server).flags(), *flags], start=False)
+        cluster = self.cluster(1, [*(server or self.server).flags(), *flags], start=False, started_by=started_by)
         cluster.connect_with_tls(self.authority, self.ann)
-        cluster[1].started_by = list(started_by)
         return cluster.start()[1]
 
     def plain(self, port):
@@ -167,17 +164,10 @@ class TlsTest(ClusterTest):
         with self.assertRaisesRegex(redis.ResponseError, "immutable"):
             node.client().config_set("tls-auth-clients", "no")
 
-        def status_of(scheme, path, context=None):
-            try:
-                with urllib.request.urlopen(f"{scheme}://127.0.0.1:{node.http_port}{path}", context=context) as answer:
-                    return answer.status, b""
-            except urllib.error.HTTPError as error:
-                return error.code, error.read()
-
-        self.assertEqual(status_of("http", "/healthz"), (400, b"this port requires TLS: use https://\n"))
-        self.assertEqual(status_of("https", "/healthz", shown()), (200, b""))
-        self.assertEqual(status_of("https", "/status.json", shown()), (403, b"this page requires a client certificate\n"))
-        self.assertEqual(status_of("https", "/status.json", shown(self.ann)), (200, b""))
+        self.assertEqual(get(node, "/healthz")[:2], (400, "this port requires TLS: use https://\n"))
+        self.assertEqual(get(node, "/healthz", context=shown())[0], 200)
+        self.assertEqual(get(node, "/status.json", context=shown())[:2], (403, "this page requires a client certificate\n"))
+        self.assertEqual(get(node, "/status.json", context=shown(self.ann))[0], 200)
 
     def test_a_certificate_logs_in_the_user_that_it_names(self):
         both = self.authority.issue("ann", names=["URI:spiffe://example/bob"])

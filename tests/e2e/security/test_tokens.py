@@ -103,8 +103,7 @@ class Tokens(TokenTest):
         self.assertEqual(self.wire(node).ask("AUTH", "noble", token("noble")), "+OK")
         self.assertIn("cannot log in the default user", wire.ask("AUTH", "default", token("default")))
         self.assertRegex(wire.ask("AUTH", token("alice"), "alice"), "^-WRONGPASS")
-        wire.send(["MULTI"], ["AUTH", "alice", token("alice")], ["EXEC"])
-        self.assertIn("inside MULTI", [wire.read() for _ in range(3)][2][0])
+        self.assertIn("inside MULTI", wire.ask_all(["MULTI"], ["AUTH", "alice", token("alice")], ["EXEC"])[2][0])
         self.assertEqual(wire.ask("ACL", "WHOAMI"), "default")
         self.assertNotIn("eyJ", node.log_text() + str(wire.ask("ACL", "LOG", 128)) + str(wire.ask("SLOWLOG", "GET", -1)))
 

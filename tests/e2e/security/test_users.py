@@ -94,7 +94,7 @@ class Users(ClusterTest):
     @long_test
     def test_users_and_a_revocation_arrive_in_a_snapshot(self):
         cluster = self.cluster()
-        leader, (follower, behind) = cluster.leader(), cluster.followers()
+        leader, behind = cluster.leader(), cluster.followers()[1]
         for name in ("ann", "ben"):
             acl(leader, f"SETUSER {name} on >the-password-of-{name} ~* &* +@all")
         cluster.wait_same_state()
@@ -102,22 +102,10 @@ class Users(ClusterTest):
         self.assertEqual([line.ask("SET b:1 before") for line in (ann, ben)], ["+OK"] * 2)
         self.assertEqual(subscriber.ask("SUBSCRIBE news"), "*3")
 
-        behind.pause()
-        leader.client().set("filler", bytes(9 << 20))  # more than is sent ahead to a node that does not answer
-        acl(leader, "SETUSER ann resetkeys ~a:* resetchannels")
-        acl(leader, "DELUSER ben")
-        acl(leader, "SETUSER cat on >the-password-of-cat ~* +@all")
-        changed_at = leader.status()["commit"]
-        leader.client().set("filler", bytes(9 << 20))  # more than the log keeps behind a snapshot
-
-        def compacted(node):  # a leader keeps its log for a follower until it notices the silence
-            node.client().set("filler", "")
-            node.client().save()
-            return node.status()["first"] > changed_at
-
-        wait_until(lambda: compacted(leader) and compacted(follower), "the changes to leave the logs", step_s=0.1)
-        behind.resume()
-        behind.wait_logged("is installed")
+        with cluster.hidden_from(behind):
+            acl(leader, "SETUSER ann resetkeys ~a:* resetchannels")
+            acl(leader, "DELUSER ben")
+            acl(leader, "SETUSER cat on >the-password-of-cat ~* +@all")
 
         self.assertEqual(ben.line(), "")
         self.assertEqual(subscriber.input.read(), b"$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")

@@ -38,15 +38,13 @@ class Commands(SharesTest):
         sizes = [int(size[1:]) for size in self.at_all("DBSIZE")]
         self.assertEqual(sum(sizes), 60)
         for wire, size in zip(self.wires, sizes):
-            wire.send(["MULTI"], ["DBSIZE"], ["SCAN", 0, "COUNT", 99], ["FT.SEARCH", "teas", "*", "LIMIT", 0, 0],
-                      ["EVAL", "return redis.call('DBSIZE')", 0], ["EXEC"])
-            own, page, found, of_script = [wire.read() for _ in range(6)][-1]
+            own, page, found, of_script = wire.ask_all(["MULTI"], ["DBSIZE"], ["SCAN", 0, "COUNT", 99], ["FT.SEARCH", "teas", "*", "LIMIT", 0, 0],
+                                                       ["EVAL", "return redis.call('DBSIZE')", 0], ["EXEC"])[-1]
             self.assertEqual((own, found, of_script), (f":{size}", [":60"], ":60"))
             self.assertEqual(page[1], wire.ask("SCAN", 0, "COUNT", 99)[1])
 
         other = self.wires[1].ask("RANDOMKEY")
-        self.wires[0].send(["MULTI"], ["FLUSHDB"], ["HGET", other, "name"], ["EXEC"])
-        self.assertEqual([self.wires[0].read() for _ in range(4)][-1], ["+OK", "green"])
+        self.assertEqual(self.wires[0].ask_all(["MULTI"], ["FLUSHDB"], ["HGET", other, "name"], ["EXEC"])[-1], ["+OK", "green"])
         self.assertEqual(self.at_all("FT.SEARCH", "teas", "*", "LIMIT", 0, 0), [[f":{60 - sizes[0]}"]] * 3)
         self.assertEqual(self.at_all("FT.DROPINDEX", "teas", "DD"), ["+OK"] * 3)
         self.assertEqual(self.plain.dbsize(), 0)

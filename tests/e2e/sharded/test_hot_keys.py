@@ -5,7 +5,7 @@ import os
 
 import redis
 
-from harness import Background, ClusterTest, long_test, wait_until
+from harness import Background, ClusterTest, as_dict, long_test, wait_until
 
 BAD_STARTS = ["", "a b", "METRICS 1", "METRICS 0 CPU", "METRICS 3 CPU NET x", "METRICS 2 CPU CPU", "METRICS 2 NET NET", "METRICS 1 x"] + [
     f"METRICS 1 CPU {option}" for option in ("COUNT 0", "COUNT 65", "COUNT", "DURATION 0", "SAMPLE 0", "SAMPLE 2147483648", "SLOTS", "x y")]
@@ -21,9 +21,8 @@ def answer(client, line):
 
 
 def report_of(client):
-    fields = client.execute_command("HOTKEYS", "GET")[0]
-    report = dict(zip(fields[::2], fields[1::2]))
-    return {name: dict(zip(value[::2], value[1::2])) if name.startswith("by-") else value for name, value in report.items()}
+    report = as_dict(client.execute_command("HOTKEYS", "GET")[0])
+    return {name: as_dict(value) if name.startswith("by-") else value for name, value in report.items()}
 
 
 def conversation(operator, user):

@@ -42,10 +42,7 @@ class Journal(ClusterTest):
         node = cluster[1]
         self.fill_journal(node)
         node.kill()
-        key = cluster.directory / "key"
-        key.touch(0o600)
-        key.write_text(bytes(range(32)).hex())
-        node.flags = ["--encryption-key-file", str(key)]
+        node.flags = self.encryption_flags()
         cluster.start()
         self.fill_journal(node)
         wait_until(lambda: node.client().info("persistence")["encryption_up_to_date"], "all files to be encrypted")

@@ -8,7 +8,7 @@ import subprocess
 
 import redis
 
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, coterie, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, coterie, open_cluster_ports, wait_until
 
 ADD_JOB = "local id = redis.call('incr', KEYS[1]) redis.call('set', 'q:job:' .. id, id) redis.call('rpush', KEYS[2], id) return id"
 OLD = {f"q:old:{i}": str(i) for i in range(200)}
@@ -16,15 +16,12 @@ OLD = {f"q:old:{i}": str(i) for i in range(200)}
 
 class PrefixRules(ClusterTest):
     def shard(self, *words, code=0):
-        done = self.nodes.shard(*words)
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        done = self.nodes.shard(*words, code=code)
         return done.stdout + done.stderr
 
     def test_a_live_queue(self):
         self.nodes = nodes = self.cluster(3, start=False)
-        ports = free_ports(3)
-        for node, port in zip(nodes.nodes, ports):
-            node.flags = ["--cluster-port", str(port)]
+        ports = open_cluster_ports(nodes)
         client = nodes.start()[1].client()
         client.mset(OLD)
         added, worked = [], []
@@ -58,9 +55,7 @@ class PrefixRules(ClusterTest):
             wait_until(lambda: worked == added, "every job to be worked off once")
         for node in nodes[1], nodes[2]:
             node.kill()
-        for node in nodes.nodes:
-            node.start()
-        nodes.wait_ready()
+        nodes.start()
         client = nodes[3].client()
         self.assertEqual(gathered(), len(OLD))
         self.assertEqual(set(client.scan_iter("q:old:*", 50)), set(OLD))

@@ -1,7 +1,5 @@
 """ONCE, FENCE, messages and new scripts without the control group, and how Coterie's client finds the groups."""
 
-import json
-
 import redis
 
 from harness import PATIENCE_S, ClusterTest, long_test, wait_until
@@ -46,17 +44,13 @@ class Names(ClusterTest):
 
     @long_test
     def test_the_client_goes_to_each_leader_and_past_a_group_that_is_down(self):
-        def control_entries():
-            return json.loads(self.nodes[1].client().execute_command("COTERIE STATUS"))["applied"]
-
-        client = coterie.Client(self.nodes[1].url(), timeout=PATIENCE_S)
-        self.addCleanup(client.close)
+        client = self.enterContext(coterie.Client(self.nodes[1].url(), timeout=PATIENCE_S))
         coterie.Lock(client, "first").acquire().release()  # loads the functions
-        before = control_entries()
+        before = self.nodes[1].status()["applied"]
         for i in range(30):
             self.assertEqual(client.write("INCR", f"{{n{i % 3 + 1}}}count"), i // 3 + 1)
             coterie.Lock(client, f"lock{i}").acquire().release()
-        self.assertLess(control_entries() - before, 30)
+        self.assertLess(self.nodes[1].status()["applied"] - before, 30)
         self.assertEqual([node.client().info("commandstats")["cmdstat_once"]["calls"] >= 10 for node in self.nodes.nodes], [True] * 3)
 
         self.nodes[3].pause()

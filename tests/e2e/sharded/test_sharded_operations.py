@@ -4,7 +4,7 @@ import json
 import random
 
 import redis
-from harness import PATIENCE_S, Background, ClusterTest, fencing_token, get, long_test, metrics, run_program, wait_until
+from harness import PATIENCE_S, Background, ClusterTest, fencing_token, get, long_test, metrics, new_key_file, run_program, wait_until
 
 ACCOUNTS = [f"account:{i}" for i in range(20)]
 LIBRARY = "#!lua name=shop\nredis.register_function('answer', function() return 42 end)"
@@ -14,9 +14,7 @@ class ShardedOperations(ClusterTest):
     @long_test
     def test_a_backup_under_transfers_gives_a_whole_cluster(self):
         old = self.cluster(3, ["--fsync", "never"], shards=2)
-        client, place, key = old[1].client(socket_timeout=PATIENCE_S), old.directory / "backup", old.directory / "key"
-        key.write_text(random.randbytes(32).hex())
-        key.chmod(0o600)
+        client, place, key = old[1].client(socket_timeout=PATIENCE_S), old.directory / "backup", new_key_file(old.directory / "key")
         client.mset(dict.fromkeys(ACCOUNTS, 100))
         client.execute_command("ACL SETUSER clerk on >secret ~* +@all")
         client.execute_command("FUNCTION", "LOAD", LIBRARY)

@@ -6,7 +6,7 @@ import subprocess
 
 import redis
 
-from harness import BINARY, PATIENCE_S, Background, coterie, free_ports, long_test, wait_until
+from harness import BINARY, PATIENCE_S, Background, coterie, free_ports, long_test, new_key_file, wait_until
 from importing import FAR_MS, LIBRARY, Importer, ImportTest, contents, fill, run
 
 ACCOUNTS = [f"account:{number}" for number in range(20)]
@@ -36,9 +36,7 @@ class ShardedTransfers(ImportTest):
 
     @long_test
     def test_a_continuous_backup_undoes_a_flush_without_a_large_machine(self):
-        old, key = self.cluster(3), self.folder / "key"
-        key.write_text(random.randbytes(32).hex())
-        key.chmod(0o600)
+        old, key = self.cluster(3), new_key_file(self.folder / "key")
         place = [self.folder / "backup", "--key-file", key]
         client = self.target(old[1], socket_timeout=PATIENCE_S)
         client.mset(dict.fromkeys(ACCOUNTS, 100))
@@ -53,8 +51,7 @@ class ShardedTransfers(ImportTest):
             "ONCE teller 1 INCR visits", f"FENCE printer {token} INCR pages")
         self.assertEqual(self.coterie("backup", "--url", old[1].url(), "--to", *place)["snapshots"], 0)
         client.flushall()
-        backup.terminate()
-        self.assertEqual(backup.wait(PATIENCE_S), 0)
+        self.assert_terminates(backup)
         self.assertEqual(len(self.coterie("backup", "verify", "--from", *place, "--url", old[1].url())["chains"]), 1)
         old.close()
 

@@ -2,7 +2,6 @@
 
 import json
 import shlex
-import subprocess
 
 import redis
 from harness import Background, Cluster, ClusterTest, Node, coterie, get, long_test, metrics, wait_until
@@ -15,14 +14,10 @@ def voters(listed: dict) -> list[tuple[int, int | None]]:
 
 
 class ShardedWitness(ClusterTest):
-    def succeeds(self, done: subprocess.CompletedProcess[str]) -> str:
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return done.stdout
-
     def sharded(self) -> Cluster:
         cluster = self.cluster(witness=3)
-        self.succeeds(cluster.shard("add", 2))
-        groups = json.loads(self.succeeds(cluster.shard("list", "--json")))["groups"]
+        cluster.shard("add", 2, code=0)
+        groups = json.loads(cluster.shard("list", "--json", code=0).stdout)["groups"]
         self.assertEqual([(one["copies"], sorted(one["nodes"]), sorted(one["members"]), one.get("witness")) for one in groups], [(2, [1, 2], [1, 2], 3)] * 2)
         return cluster
 
@@ -93,7 +88,7 @@ class ShardedWitness(ClusterTest):
             wait_until(lambda: cluster.shard("set", 2, "--copies", 3).returncode == 0, "the new node to take a copy", step_s=0.5)
             self.wait_for_voters(cluster, (3, None), (2, 3))
             wait_until(lambda: not any(cluster[3].data.glob("g2-*.log")), "the witness to delete the group's log")
-            self.succeeds(cluster.shard("set", 2, "--copies", 2))
+            cluster.shard("set", 2, "--copies", 2, code=0)
             self.wait_for_voters(cluster, (2, 3), (2, 3))
             self.do_without(cluster[cluster.wait_settled()["groups"][0]["leader"]], writes)
         writes.check(self, cluster[4])
@@ -108,7 +103,7 @@ class ShardedWitness(ClusterTest):
         successor = cluster.join()
         wait_until(lambda: [one["id"] for one in cluster[1].status()["members"] if one["voter"]] == [1, 3, 4], "the control group to do without node 2")
         self.assertIn("majority", cluster.member("remove", 3, "--timeout", "1s").stderr)
-        self.succeeds(cluster.member("replace", 2, 4, successor.peer_address()))
+        cluster.member("replace", 2, 4, successor.peer_address(), code=0)
         wait_until(lambda: all(sorted(one["members"]) == [1, 4] for one in cluster.wait_settled()["groups"]), "the new copies", step_s=0.2)
         cluster[1].kill()
         writes.check(self, successor)
@@ -134,12 +129,12 @@ class ShardedWitness(ClusterTest):
         writes, place = NumberedWrites(old.nodes[:2]), old.directory / "backup"
         with Background(writes.run):
             writes.let_pass()
-        self.succeeds(coterie("backup", "--to", place, "--verify", "--url", old[3].url()))
-        report = json.loads(self.succeeds(coterie("restore", "--from", place, "--data", new[1].data, "--json")))
+        self.coterie("backup", "--to", place, "--verify", "--url", old[3].url())
+        report = json.loads(self.coterie("restore", "--from", place, "--data", new[1].data, "--json"))
         for node in new.start().nodes:
             new.wait_joined(node)
         for command in report["shard_with"]:
-            self.succeeds(new.shard(*shlex.split(command)[2:]))
+            new.shard(*shlex.split(command)[2:], code=0)
         self.wait_for_voters(new, (2, 3), (2, 3))
         new[1].kill()
         writes.check(self, new[2])

@@ -1,18 +1,14 @@
 """An operator shards a cluster of real processes and changes its groups, while clients write (docs/operate/sharding.md)."""
 
 import json
-import shutil
-import subprocess
-import tempfile
 
 import redis
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports_for_up, long_test, run_program, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, UpTest, long_test, run_program, wait_until
 
 
 class Sharding(ClusterTest):
     def shard(self, cluster, *words, code=0):
-        done = cluster.shard(*words, at=self.entry)
-        self.assertEqual(done.returncode, code, done.stderr)
+        done = cluster.shard(*words, at=self.entry, code=code)
         return done.stdout + done.stderr
 
     def write(self, stop):
@@ -62,10 +58,7 @@ class Sharding(ClusterTest):
         self.assertGreater(keys, 39_000)
         for node in cluster.nodes:
             node.client(socket_timeout=PATIENCE_S).save()
-        cluster.kill_all()
-        for node in cluster.nodes:
-            node.start()
-        cluster.wait_ready()
+        cluster.restart()
         self.assertEqual(cluster[2].client(socket_timeout=PATIENCE_S).dbsize(), keys)
         for node in cluster.nodes:
             self.assertNotIn("malformed", node.log_text())
@@ -90,18 +83,12 @@ class Sharding(ClusterTest):
         drain = run_program(BINARY, "drain", holder, "--grace", "0s", "--url", self.entry.url(), code=1)
         self.assertIn("these groups have no majority: 2.", drain.stdout)
 
+
+class Up(UpTest):
     def test_up_shards_a_cluster_once(self):
-        port, data = free_ports_for_up(), tempfile.mkdtemp(prefix="coterie-e2e-")
-        self.addCleanup(shutil.rmtree, data)
-
-        def coterie(*words):
-            return subprocess.run([BINARY, *words], stdout=subprocess.PIPE, text=True, timeout=PATIENCE_S * 4, check=True).stdout
-
         for run in 1, 2:
-            try:
-                coterie("up", "--shards", "2", "--port", str(port), "--data", data, "--detach")
-                listed = json.loads(coterie("shard", "list", "--json", "--url", f"127.0.0.1:{port}"))
-                self.assertEqual([(group["id"], group["slots"]) for group in listed["groups"]], [(2, "0-8191"), (3, "8192-16383")])
-                self.assertEqual(redis.Redis(port=port + run, socket_timeout=PATIENCE_S).incr("runs"), run)
-            finally:
-                subprocess.run([BINARY, "down", "--data", data], capture_output=True, check=False)
+            self.up("--shards 2")
+            listed = json.loads(self.typed("shard list --json", code=0).stdout)
+            self.assertEqual([(group["id"], group["slots"]) for group in listed["groups"]], [(2, "0-8191"), (3, "8192-16383")])
+            self.assertEqual(redis.Redis(port=self.port + run, socket_timeout=PATIENCE_S).incr("runs"), run)
+            self.coterie("down")

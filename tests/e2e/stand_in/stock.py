@@ -27,11 +27,11 @@ class StockTest(ImportTest):
         return path
 
     def launch(self, program, where, *words, variables=None):
-        """The process gets the attributes `port`, `where` and `said`."""
+        """The process gets the attributes `port` and `where`."""
         port, log = free_ports(1)[0], self.folder / f"log-{time.monotonic_ns()}"
         server = self.spawn(*program, *words, "--bind", "127.0.0.1", "--port", port, "--dir", where, cwd=where, log=log,
                             env={**os.environ, "TMPDIR": str(self.folder), **(variables or {})})
-        server.port, server.where, server.said = port, where, lambda: log.read_text(errors="replace")
+        server.port, server.where = port, where
         return server
 
     def start(self, *words, **options):

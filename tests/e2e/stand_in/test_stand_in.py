@@ -153,9 +153,7 @@ class Data(StandInTest):
         old = self.redis()
         fill(old.client)
         self.saved(old)
-        (self.folder / "key").write_text(os.urandom(32).hex())
-        (self.folder / "key").chmod(0o600)
-        self.check_loaded_once(old, "--encryption-key-file", self.folder / "key", "--tiering", "yes")
+        self.check_loaded_once(old, *self.encryption_flags(), "--tiering", "yes")
 
     def test_a_lost_folder_does_not_bring_the_old_dump_back(self):
         old = self.redis()

@@ -4,12 +4,10 @@ import contextlib
 import itertools
 import os
 import time
-import urllib.error
-import urllib.request
 
 import redis
 
-from harness import LONGER_THAN_SILENCE_S, PATIENCE_S, ClusterTest, coterie, long_test, wait_until
+from harness import LONGER_THAN_SILENCE_S, ClusterTest, coterie, get, long_test, wait_until
 
 
 class DiskFull(ClusterTest):
@@ -92,11 +90,7 @@ class DiskFull(ClusterTest):
 
     @long_test
     def test_deleting_leads_out_after_a_crash_with_encryption(self):
-        cluster = self.on_small_disks(3, 100)
-        key = cluster.directory / "key"
-        key.write_text(os.urandom(32).hex() + "\n")
-        cluster.flags += ["--encryption-key-file", str(key)]
-        self.crash_and_flush(cluster.start())
+        self.crash_and_flush(self.on_small_disks(3, 100, self.encryption_flags()).start())
 
     @long_test
     def test_deleting_leads_out_in_a_sharded_cluster(self):
@@ -123,9 +117,9 @@ class DiskFull(ClusterTest):
             self.assertEqual(reader.publish("news", "text"), 0)
         with self.assertRaisesRegex(redis.ResponseError, "DISKFULL"):
             client.pipeline().get("price").incr("price").execute()
-        with urllib.request.urlopen(f"http://127.0.0.1:{cluster[1].http_port}/readyz", timeout=PATIENCE_S) as ready:
-            self.assertEqual(ready.read(), b"ok\n")
-            self.assertRegex(ready.headers.get("Coterie-Warning", ""), "disk.* full")
+        status, text, headers = get(cluster[1], "/readyz")
+        self.assertEqual((status, text), (200, "ok\n"))
+        self.assertRegex(headers.get("Coterie-Warning", ""), "disk.* full")
         self.assertEqual(cluster.leader().status()["term"], term)
 
     def test_a_crash_on_a_disk_that_others_have_filled_is_explained(self):
@@ -142,9 +136,8 @@ class DiskFull(ClusterTest):
             with self.assertRaisesRegex(redis.ResponseError, "DISKFULL not executed"):
                 node.client(retry=None).execute_command(*command)
         node.wait_logged("the disk is full")
-        with self.assertRaises(urllib.error.HTTPError) as refusal:
-            urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/readyz", timeout=PATIENCE_S)
-        self.assertIn(b"the disk is full", refusal.exception.read())
+        status, text, _ = get(node, "/readyz")
+        self.assertEqual((status, "the disk is full" in text), (503, True), text)
         self.assertIn("full disk", coterie("doctor", "--url", node.url()).stdout)
         (node.data / "other").unlink()
         cluster.wait_ready()

@@ -1,21 +1,17 @@
 """Disks that are wiped or damaged: the node returns and can carry the cluster; a wiped majority serves nobody."""
 
-import hashlib
-
 import redis
 
 from harness import ClusterTest, coterie, long_test, wait_until
 
 
-def content(directory):
-    return {path.name: hashlib.sha256(path.read_bytes()).hexdigest()
-            for path in sorted(directory.iterdir()) if path.is_file() and path.name != "lock"}
+def snapshots(node):
+    return {path.name: path.read_bytes() for path in node.data.glob("*.snap")}
 
 
 class Disks(ClusterTest):
     def fill(self, cluster, count, start=0):
-        client = cluster.leader().client()
-        pipeline = client.pipeline(transaction=False)
+        pipeline = cluster.leader().client().pipeline(transaction=False)
         for i in range(start, start + count):
             pipeline.set(f"key-{i}", f"value-{i}")
         pipeline.execute()
@@ -23,9 +19,6 @@ class Disks(ClusterTest):
     def check(self, node, count):
         client = node.client()
         self.assertEqual(client.mget([f"key-{i}" for i in range(count)]), [f"value-{i}" for i in range(count)])
-
-    def wait_voter(self, node):
-        wait_until(lambda: node.status()["role"] in ("follower", "leader"), f"node {node.number} to vote again")
 
     def test_a_wiped_follower_returns_and_can_carry_the_cluster(self):
         cluster = self.cluster()
@@ -36,7 +29,7 @@ class Disks(ClusterTest):
         wiped.kill()
         wiped.wipe()
         wiped.start()
-        self.wait_voter(wiped)
+        cluster.wait_joined(wiped)
         self.assertNotEqual(wiped.status()["replica"], old_replica)
         cluster.wait_same_state()
         # Now the others go, one after the other: the wiped one's vote and data must carry.
@@ -65,7 +58,7 @@ class Disks(ClusterTest):
         segment.write_bytes(data)
         victim.start()
         victim.wait_logged("damage")
-        self.wait_voter(victim)
+        cluster.wait_joined(victim)
         cluster.wait_same_state()
         other.kill()
         self.fill(cluster, 10, 310)
@@ -81,7 +74,7 @@ class Disks(ClusterTest):
             node.terminate()
         for node in cluster.nodes[:2]:
             node.wipe()
-        before = content(survivor.data)
+        before = snapshots(survivor)
         for node in cluster.nodes:
             node.start("--request-timeout", "1s")
         wait_until(lambda: "ready" in survivor.status() and not survivor.status()["ready"], "the survivor to answer")
@@ -90,18 +83,12 @@ class Disks(ClusterTest):
                 node.client(retry=None).get("key-1")
             self.assertFalse(node.ready())
         survivor.kill()
-        logs = {name: digest for name, digest in content(survivor.data).items() if name.endswith((".snap",))}
-        self.assertEqual(logs, {name: digest for name, digest in before.items() if name.endswith((".snap",))})
-        said = coterie("recover", "--data", survivor.data, code=0)
-        self.assertRegex(said.stdout, "nothing was changed; with --accept-loss .* a login whose revocation it has missed works again")
-        said = coterie("recover", "--data", survivor.data, "--accept-loss", code=0)
-        self.assertIn("accepted", said.stdout)
+        self.assertEqual(snapshots(survivor), before)
+        self.assertRegex(self.recover(survivor), "nothing was changed; with --accept-loss .* a login whose revocation it has missed works again")
+        self.assertIn("accepted", self.recover(survivor, "--accept-loss"))
         survivor.start()
         for node in cluster.nodes:
-            self.wait_voter(node)
-        cluster.wait_ready()
-        for node in cluster.nodes:
-            self.check(node, 200)
+            self.check(cluster.wait_joined(node), 200)
         cluster.wait_same_state()
 
     def recover(self, node, *flags):
@@ -126,12 +113,8 @@ class Disks(ClusterTest):
         self.assertIn("accepted", self.recover(cluster[2], "--accept-loss"))
         for node in (cluster[1], cluster[3]):
             node.wipe()
-        for node in cluster.nodes:
-            node.start()
-        for node in cluster.nodes:
-            self.wait_voter(node)
-        for node in cluster.nodes:
-            self.check(node, 200)
+        for node in cluster.start().nodes:
+            self.check(cluster.wait_joined(node), 200)
 
     def test_a_single_node_killed_under_a_weaker_mode_goes_on_with_what_it_has(self):
         cluster = self.cluster(1, flags=["--fsync", "never"])

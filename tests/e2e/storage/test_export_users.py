@@ -2,11 +2,9 @@
 tests/engines/test_exported_users.py does the same with Redis 8 and Valkey."""
 
 import json
-import subprocess
 
 import redis
 
-from harness import BINARY, PATIENCE_S
 from importing import ImportTest, run
 
 USERS = {"admin": "~* &* +@all",
@@ -22,10 +20,7 @@ class AnyServer:
     loses_pfmerge = True
 
     def export_users(self, node, *flags, code=0):
-        done = subprocess.run([BINARY, "export", "--url", node.url(), "--for", self.server, "--users", self.folder / "users.acl", "--json", *flags],
-                              capture_output=True, text=True, timeout=4 * PATIENCE_S, check=False)
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
-        return json.loads(done.stdout)
+        return json.loads(self.coterie("export", "--url", node.url(), "--for", self.server, "--users", self.folder / "users.acl", "--json", *flags, code=code))
 
     def requests(self, client):
         """One for each command of a server, with each of some names for all arguments."""

@@ -4,7 +4,7 @@ import random
 import secrets
 import signal
 
-from harness import ClusterTest, coterie, long_test, wait_until
+from harness import ClusterTest, coterie, long_test, new_key_file, wait_until
 
 KEYS = 6_000
 
@@ -23,11 +23,9 @@ def snapshots(node):
 
 class Increments(ClusterTest):
     def saved(self, count):
-        cluster = self.cluster(count, start=False)
-        self.key_file = cluster.directory / "key"
-        self.key_file.write_text(secrets.token_hex(32))
-        cluster.flags = [*cluster.flags, "--encryption-key-file", str(self.key_file)]
-        leader = cluster.start().leader()
+        self.key_file = new_key_file(self.folder / "key")
+        cluster = self.cluster(count, ["--encryption-key-file", str(self.key_file)])
+        leader = cluster.leader()
         write(leader, range(KEYS))
         leader.client().save()
         return cluster, leader

@@ -2,8 +2,8 @@
 
 import redis
 
-from test_tiering import LIMITED, TIERING, damage, figure, restore_and_join, value
-from harness import BINARY, MIB, ClusterTest, coterie, long_test, run_program, wait_until
+from test_tiering import LIMITED, TIERING, TieringTest, damage, figure, restore_and_join, value
+from harness import MIB, coterie, long_test, wait_until
 
 ELEMENT_BYTES = 4_000
 MANY = 50_000  # well above that memory
@@ -20,14 +20,9 @@ def fill(node, command, key, count=MANY):
         client.execute_command(command, key, *(word for n in range(first, first + 250) for word in ([n] if numbered else []) + [element(n)]))
 
 
-class LargeCollections(ClusterTest):
+class LargeCollections(TieringTest):
     def tiered(self, count, flags=()):
-        cluster = self.cluster(count, [*TIERING, *flags], started_by=LIMITED)
-        wait_until(lambda: figure(cluster[1], "in_force"), "tiering to be in force")
-        return cluster
-
-    def coterie(self, *words):
-        run_program(*LIMITED, BINARY, *words, code=0)
+        return super().tiered(count, [*TIERING, *flags], started_by=LIMITED)
 
     def expect_scores(self, node):
         client = node.client(decode_responses=False)

@@ -2,7 +2,7 @@
 
 import os
 
-from harness import MIB, ClusterTest, long_test, new_key_file, wait_until
+from harness import MIB, ClusterTest, long_test, wait_until
 
 KEYS = [f"key{number}" for number in range(32)]
 
@@ -22,12 +22,7 @@ class LogOnDisk(ClusterTest):
         wait_until(lambda: node.status()["log_bytes"] < 9 * MIB, f"node {node.number} to keep little log in memory")
 
     def test_an_encrypted_log_feeds_a_follower_and_a_restart(self):
-        cluster = self.cluster(start=False)
-        key = new_key_file(cluster.directory / "master.key")
-        flags = ("--encryption-key-file", str(key))
-        for node in cluster.nodes:
-            node.start(*flags)
-        cluster.wait_ready()
+        cluster = self.cluster(flags=self.encryption_flags())
         leader, (behind, other) = cluster.leader(), cluster.followers()
         behind.kill()
         value = fill(leader, 48)
@@ -35,8 +30,8 @@ class LogOnDisk(ClusterTest):
 
         leader.kill()
         other.kill()
-        self.wait_for_short_log(leader.start(*flags))  # alone, it can apply nothing
-        behind.start(*flags)
+        self.wait_for_short_log(leader.start())  # alone, it can apply nothing
+        behind.start()
         cluster.wait_ready([leader, behind])
         self.assertEqual(behind.client().mget(KEYS), [value] * len(KEYS))
         self.assertNotIn("installed", behind.log_text())

@@ -42,12 +42,8 @@ class OwnFiles(ClusterTest):
         self.assertEqual(cluster.start()[1].client().dbsize(), 50)
 
     def test_a_stop_replaces_the_files_of_every_group_under_encryption(self):
-        cluster = self.cluster(1, start=False, shards=2)
-        key = cluster.directory / "key"
-        key.touch(0o600)
-        key.write_text("5a" * 32)
-        cluster.flags += ["--encryption-key-file", str(key)]
-        node = cluster.start()[1]
+        cluster = self.cluster(1, self.encryption_flags(), shards=2)
+        node = cluster[1]
         client = self.fill(node, 20, 100)
         client.save()
         self.assertEqual(client.info("persistence")["replaced_files"], 0)

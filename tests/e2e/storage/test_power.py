@@ -1,69 +1,42 @@
 """Durability: all killed at once under load, slow syncs, lost page caches, failing syncs (disk_shim.c)."""
 
-import threading
+import contextlib
+import itertools
+import signal
 import time
 import unittest
 
 import redis
 
-from harness import SHIM, Background, ClusterTest, in_threads, long_test, wait_until
+from harness import SHIM, Background, ClusterTest, in_threads, long_test, wait_for_growth, wait_until
 
 
 class Power(ClusterTest):
-    def write_until_cut(self, cluster, clients=10):
-        """Clients that write unique keys until their connections end. Returns what was acknowledged, when all are cut."""
-        acknowledged = []
-        lock = threading.Lock()
-        started = threading.Event()
+    def check_power_cut(self, cluster):
+        """Ten clients write unique keys until all nodes are killed at once. The nodes restart without a shim, and have all that was acknowledged."""
+        acknowledged = {}
 
-        def write(i):
-            client = cluster.nodes[i % len(cluster.nodes)].client(retry=None)
-            number = 0
-            while True:
-                try:
+        def write(stop, i):
+            client = cluster.nodes[i % 3].client(retry=None)
+            with contextlib.suppress(redis.RedisError):
+                for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
                     client.set(f"k-{i}-{number}", number)
-                except redis.RedisError:
-                    return
-                with lock:
-                    acknowledged.append((f"k-{i}-{number}", str(number)))
-                    if len(acknowledged) > 1_000:
-                        started.set()
-                number += 1
+                    acknowledged[f"k-{i}-{number}"] = str(number)
 
-        def cut(_):
-            started.wait(60)
+        with Background(lambda stop: in_threads(10, lambda i: write(stop, i))):
+            wait_for_growth(acknowledged, 1_000, "writes to be acknowledged")
             for node in cluster.nodes:
-                node.send(9)
-            for node in cluster.nodes:
-                node.process.wait()
-                node.process = None
-
-        with Background(cut):
-            in_threads(clients, write)
-        return acknowledged
-
-    def check_all(self, cluster, acknowledged):
-        self.assertGreater(len(acknowledged), 500)
-        client = cluster.leader().client()
-        keys = [key for key, _ in acknowledged]
-        values = [value for _, value in acknowledged]
-        self.assertEqual(client.mget(keys), values)
+                node.send(signal.SIGKILL)
+                node.environment = {}
+        self.assertEqual(cluster.restart().leader().client().mget(acknowledged), list(acknowledged.values()))
 
     @long_test
     def test_kill_of_every_node_at_once_under_load(self):
-        cluster = self.cluster()
-        acknowledged = self.write_until_cut(cluster)
-        cluster.start()
-        self.check_all(cluster, acknowledged)
+        self.check_power_cut(self.cluster())
 
     @unittest.skipUnless(SHIM, "the preloaded shim is not built")
     def test_what_was_not_synced_is_lost_and_nothing_acknowledged_with_it(self):
-        cluster = self.cluster(environment={"LD_PRELOAD": SHIM, "COTERIE_SHIM_DROP_FILE": "1"})
-        acknowledged = self.write_until_cut(cluster)
-        for node in cluster.nodes:
-            node.environment = {}
-        cluster.start()
-        self.check_all(cluster, acknowledged)
+        self.check_power_cut(self.cluster(environment={"LD_PRELOAD": SHIM, "COTERIE_SHIM_DROP_FILE": "1"}))
 
     @unittest.skipUnless(SHIM, "the preloaded shim is not built")
     @long_test
@@ -74,11 +47,9 @@ class Power(ClusterTest):
                 if node.number in slow_nodes:
                     node.environment = {"LD_PRELOAD": SHIM, "COTERIE_SHIM_SYNC_DELAY_MS": "200"}
             cluster.start()
-            fast = next((n for n in cluster.nodes if n.number not in slow_nodes), cluster[1])
+            fast = next(n for n in cluster.nodes if n.number not in slow_nodes)
             if len(slow_nodes) == 1:
-                # The slow one follows, so that the two others are the majority.
-                wait_until(lambda: self.not_leading(cluster, slow_nodes[0]), "a fast leader")
-                fast = cluster.leader()
+                cluster.make_leader(fast)  # the slow one follows, so that the two others are the majority
             return fast.client()
 
         def seconds_of_a_set(client):
@@ -91,14 +62,6 @@ class Power(ClusterTest):
         # A write that waited for the slow node could never be this fast.
         free = client_beside([3])
         wait_until(lambda: seconds_of_a_set(free) < 0.2, "a write that is faster than the slow sync")
-
-    @staticmethod
-    def not_leading(cluster, number):
-        leader = cluster.leader()
-        if leader.number != number:
-            return True
-        leader.client().execute_command("COTERIE", "TRANSFER")
-        return False
 
     def test_a_weaker_mode_confesses_after_a_kill_and_only_then(self):
         cluster = self.cluster(flags=["--fsync", "never"])

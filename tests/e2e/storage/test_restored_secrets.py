@@ -1,12 +1,11 @@
 """Backups, restores and exports bring back no revoked login, and store no encrypted data in plaintext unless they are told to."""
 
 import json
-import secrets
 import subprocess
 
 import redis
 
-from harness import BINARY, ClusterTest, coterie, wait_until
+from harness import BINARY, ClusterTest, coterie, new_key_file, wait_until
 
 
 class RestoredSecrets(ClusterTest):
@@ -109,11 +108,8 @@ class RestoredSecrets(ClusterTest):
             self.assertEqual(new.start()[1].client().get("orders"), "secret")
 
     def test_encrypted_data_leave_in_plaintext_only_with_a_flag(self):
-        cluster = self.cluster(1, start=False)
-        key, place, file = (cluster.directory / name for name in ("key", "backup", "dump.rdb"))
-        key.write_text(secrets.token_hex(32))
-        cluster.flags = ["--encryption-key-file", str(key)]
-        node = cluster.start()[1]
+        key, place, file = new_key_file(self.folder / "key"), self.folder / "backup", self.folder / "dump.rdb"
+        node = self.cluster(1, ["--encryption-key-file", str(key)])[1]
         node.client().execute_command("ACL", "SETUSER", "least", "on", ">pw", "%R~*", "&*", "+coterie|backup", "+dump", "+sync", "+replconf")
         url = ["--url", node.url().replace("://", "://least:pw@")]
         piped = self.coterie("backup", *url, "--to", "-", "--key-file", key)

@@ -10,13 +10,11 @@ from harness import PATIENCE_S, SANITIZER, SHIM, ClusterTest, in_threads, long_t
 @unittest.skipUnless(SHIM, "the preloaded shim is not built")
 @usual_elections
 class SlowDisks(ClusterTest):
-    def slowed(self, count, sync_ms, shards=0, flags=()):
+    def slowed(self, count, sync_ms, shards=0):
         """A cluster that has started on fast disks."""
-        cluster = self.cluster(count, flags, start=False, shards=shards)
-        switch = cluster.directory / "slow"
-        for node in cluster.nodes:
-            node.environment = {"LD_PRELOAD": SHIM, "COTERIE_SHIM_SYNC_DELAY_MS": str(sync_ms), "COTERIE_SHIM_SLOW_FILE": str(switch)}
-        cluster.start()
+        switch = self.folder / "slow"
+        environment = {"LD_PRELOAD": SHIM, "COTERIE_SHIM_SYNC_DELAY_MS": str(sync_ms), "COTERIE_SHIM_SLOW_FILE": str(switch)}
+        cluster = self.cluster(count, shards=shards, environment=environment)
         cluster[1].client().set("n", 0)
         switch.touch()
         return cluster

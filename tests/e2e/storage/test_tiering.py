@@ -3,7 +3,6 @@
 import contextlib
 import random
 import secrets
-import signal
 import subprocess
 
 import redis
@@ -49,19 +48,21 @@ def restore_and_join(test, backup):
     return new, new.wait_joined(second.start())
 
 
-class Tiering(ClusterTest):
+class TieringTest(ClusterTest):
     def tiered(self, count, flags=TIERING, started_by=(), shards=0):
         cluster = self.cluster(count, flags, shards=shards, started_by=started_by)
         wait_until(lambda: figure(cluster[1], "in_force"), "tiering to be in force")
         return cluster
 
-    def expect(self, node, keys, size=16_000):
-        client = node.client(decode_responses=False)
-        self.assertEqual([key for key in keys if client.get(key) != value(key, size)], [])
-
     def coterie(self, *words):
         limit = [] if SANITIZER else LIMITED  # a sanitizer needs an unlimited address space
         run_program(*limit, BINARY, *words, code=0)
+
+
+class Tiering(TieringTest):
+    def expect(self, node, keys, size=16_000):
+        client = node.client(decode_responses=False)
+        self.assertEqual([key for key in keys if client.get(key) != value(key, size)], [])
 
     @long_test
     def test_more_than_memory_through_a_kill_a_backup_and_a_new_node(self):
@@ -243,8 +244,7 @@ class Tiering(ClusterTest):
             node.client().save()
             damage(node, value(77))
             export = [BINARY, "export", "--for", "coterie", "--url", node.url(), "--to", node.cluster.directory / "dump.rdb"]
-            failed = run_program(*export)
-            self.assertEqual((failed.returncode, '"77" in database 0' in failed.stderr), (65, True), failed.stderr)
+            self.assertIn('"77" in database 0', run_program(*export, code=65).stderr)
             node.client().delete(77)
             run_program(*export, code=0)
 
@@ -291,8 +291,7 @@ class Tiering(ClusterTest):
             wait_until(lambda: node.client().info()["encryption_up_to_date"], "all files to be under the new key")
         self.assertFalse(any(value(3, 500) in path.read_bytes() for path in node.data.glob("*.values")))
         key_file.write_text(keys[0])
-        node.send(signal.SIGKILL)
-        node.wait_exit()
+        node.kill()
         cluster.wait_ready([node.start("--encryption-key-file", key_file)])
         self.expect(node, range(100), 500)
 
