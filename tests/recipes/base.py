@@ -1,12 +1,14 @@
 """What the tests of the Python client and of the recipes share."""
 
 import atexit
+import contextlib
 import functools
 import itertools
 
 import coterie
 import coterie.asyncio
 import harness
+from tap import Tap
 
 _numbers = itertools.count(1)
 
@@ -36,6 +38,9 @@ class RecipeTest(harness.ClusterTest):
     def async_client(self, nodes=None, **options):
         """It works in any event loop, so a test may create it before asyncio.run()."""
         return self._connect(coterie.asyncio.Client, nodes, options)
+
+    def new_tap(self, node=None):
+        return self.enterContext(contextlib.closing(Tap(node or self.node)))
 
     def _connect(self, kind, nodes, options):
         client = kind([node.url() for node in nodes or [self.node]], **{"timeout": harness.PATIENCE_S, **options})

@@ -12,8 +12,7 @@ HOUR = 3600
 
 class Cache(RecipeTest):
     def setUp(self):
-        self.pool = concurrent.futures.ThreadPoolExecutor(8)
-        self.addCleanup(self.pool.shutdown)
+        self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(8))
         self.r, self.cache_name = self.client(), self.name() + " {\0é}"
         self.key = object_key("cache", self.cache_name)
         self.value = self.cache()

@@ -9,7 +9,6 @@ import unittest
 from base import RecipeTest, coterie, harness
 from coterie.objects import Library, Object, library, object_key
 from guides import Guide
-from tap import Tap
 from test_cron_limit_cache_commands import CommandTest
 
 DAY = 86400
@@ -92,8 +91,7 @@ class Python(RecipeTest):
         asyncio.run(use(coterie.asyncio.CircuitBreaker(self.async_client(), self.name(), failures=1, open_for=0.001, probe_timeout=DAY)))
 
     def test_a_failure_whose_reply_is_lost_counts_once(self):
-        tap = Tap(self.node)
-        self.addCleanup(tap.close)
+        tap = self.new_tap()
         breaker = coterie.CircuitBreaker(self.client([tap], discover=False), self.name())
         fail_once(breaker)
         tap.lose_reply(b"breaker_v1_fail")

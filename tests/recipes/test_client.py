@@ -1,6 +1,7 @@
 """The Python client with one node: its commands, its options, and requests or replies that are lost or late."""
 
 import asyncio
+import contextlib
 import os
 import socket
 import threading
@@ -12,8 +13,7 @@ import redis
 from base import RecipeTest, coterie
 from coterie import _cluster, _commands, _exchange, _resp, objects, steps
 from coterie.lease import Lease
-from harness import PATIENCE_S, ROOT, Authority, Background, in_threads, wait_until
-from tap import Tap
+from harness import PATIENCE_S, ROOT, Authority, Background, in_threads, serve_mutual_tls, wait_until
 
 NEVER_SILENT = {"silence": 600, "hedge_after": None}
 
@@ -153,10 +153,8 @@ class Connecting(RecipeTest):
 
     def test_tls_and_users(self):
         cluster = self.cluster(1, start=False)
-        authority, stranger = Authority(cluster.directory), Authority(cluster.directory, "stranger")
-        identity = authority.issue("shop")
-        cluster.flags += [*authority.issue("node").flags(), "--tls-ca-cert-file", str(authority.certificate), "--tls-auth-clients", "yes"]
-        cluster.connect_with_tls(authority, identity)
+        authority, identity = serve_mutual_tls(cluster, "--tls-auth-clients", "yes")
+        stranger = Authority(cluster.directory, "stranger")
         cluster.start()[1].client().execute_command("ACL", "SETUSER", "shop", "on", ">p@ss", "~shop:*", "+@all", "-@dangerous")
         files = {"ca_file": authority.certificate, "cert_file": identity.certificate, "key_file": identity.key}
         client, value = coterie.Client(cluster[1].url().replace("//", "//shop:p%40ss@"), **files), os.urandom(3 << 20)
@@ -174,10 +172,8 @@ class Connecting(RecipeTest):
 
             def hang_up(stop):
                 while not stop.is_set():
-                    try:
+                    with contextlib.suppress(TimeoutError):
                         accepted.append(listener.accept()[0].close())
-                    except socket.timeout:
-                        pass
 
             began = coterie.now()
             with Background(hang_up):
@@ -197,8 +193,7 @@ class Connecting(RecipeTest):
 
 class Tapped(RecipeTest):
     def setUp(self):
-        self.tap, self.key, self.direct = Tap(self.node), self.name().encode(), self.client()
-        self.addCleanup(self.tap.close)
+        self.tap, self.key, self.direct = self.new_tap(), self.name().encode(), self.client()
         self.tapped = self.client([self.tap], discover=False)
 
 

@@ -9,7 +9,6 @@ import redis
 
 from base import RecipeTest, coterie
 from harness import PATIENCE_S, in_threads
-from tap import Tap
 
 
 def use_documents(client, key):
@@ -105,8 +104,7 @@ class AsRedis(RecipeTest):
         self.assertEqual(len(rounds), 2)
 
     def test_a_watched_transaction_says_truly_whether_it_was_executed(self):
-        tap, key, direct = Tap(self.node), self.name(), self.client()
-        self.addCleanup(tap.close)
+        tap, key, direct = self.new_tap(), self.name(), self.client()
         pipeline = self.client([tap], discover=False).pipeline()
 
         def increment(meanwhile):

@@ -4,7 +4,7 @@ import asyncio
 import os
 
 from base import RecipeTest, coterie
-from harness import PATIENCE_S, Background, Forwarder, wait_until
+from harness import PATIENCE_S, Background, wait_until
 
 
 class Failover(RecipeTest):
@@ -117,8 +117,7 @@ class Failover(RecipeTest):
 
     def test_a_node_behind_a_cut_link_is_avoided_until_it_answers_again(self):
         cluster = self.zoned_cluster()
-        link = Forwarder(cluster[1].resp_port)
-        self.addCleanup(link.close)
+        link = self.forwarder(cluster[1].resp_port)
         client = coterie.Client([f"127.0.0.1:{link.port}", cluster[2].url()], zone="z1", discover=False, timeout=30)
         self.addCleanup(client.close)
         self.wait_served_by(client, cluster[1])

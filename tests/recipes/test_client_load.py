@@ -16,7 +16,6 @@ from unittest import mock
 from base import RecipeTest, coterie
 from coterie.lease import Lease
 from harness import PATIENCE_S, ROOT, in_threads, wait_until
-from tap import Tap
 
 LONG = 3600  # a waiter with this lease gets its turn by a wake-up or not at all
 CROWD = 100
@@ -42,8 +41,7 @@ async def finished(waiters):
 class Renewals(RecipeTest):
     def tapped(self, connect):
         """A client with room for one call, and the link that can keep that call waiting."""
-        tap = Tap(self.node)
-        self.addCleanup(tap.close)
+        tap = self.new_tap()
         return connect([tap], discover=False, max_calls=1, silence=LONG, timeout=LONG), tap
 
     def test_all_recipes_renew_and_release_while_no_other_call_gets_through(self):
@@ -115,8 +113,7 @@ class Renewals(RecipeTest):
         asyncio.run(acquire_late())
 
     def test_a_late_copy_of_an_acquire_among_other_calls_takes_nothing(self):
-        tap = Tap(self.node)
-        self.addCleanup(tap.close)
+        tap = self.new_tap()
         client = self.client([tap], discover=False, silence=LONG, timeout=LONG)
         lock = coterie.Lock(client, self.name(), ttl=LONG)
         lock.inspect()

@@ -12,7 +12,6 @@ import unittest.mock
 from base import RecipeTest, coterie
 from coterie import _cluster, _exchange, _resp
 from harness import Authority, Background, wait_until
-from tap import Tap
 
 NEVER_SILENT = {"silence": 600, "hedge_after": None, "timeout": 6000}
 
@@ -84,8 +83,7 @@ class Permissions(Surroundings):
         self.assertEqual(client.get(name), b"2")
 
     def test_a_refused_write_is_not_executed_by_a_late_copy(self):
-        key, tap = self.name(), Tap(self.node)
-        self.addCleanup(tap.close)
+        key, tap = self.name(), self.new_tap()
         self.addCleanup(self.allow, "default", "+@all")
         client = self.connect(tap.url(), discover=False)
         self.allow("default", "-incr")

@@ -12,8 +12,7 @@ LONG = 3600  # a waiter with this lease would ask again only after 20 minutes, s
 
 class LineTest(RecipeTest):
     def setUp(self):
-        self.pool = concurrent.futures.ThreadPoolExecutor(8)
-        self.addCleanup(self.pool.shutdown)
+        self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(8))
 
     def waiting(self, lock, call):
         """Starts the call, and returns its future once it is in the line."""

@@ -11,7 +11,6 @@ from base import RecipeTest, coterie, harness
 from coterie.objects import object_key
 from harness import ROOT, forward_peers
 from guides import Guide
-from tap import Tap
 
 
 class MergingTest(RecipeTest):
@@ -178,8 +177,7 @@ class OneNode(MergingTest):
         self.assertEqual((len(client.calls.site._waiting), len(client.calls.site._waiting_by_key)), (1, 1))
 
     def test_a_write_that_comes_twice_or_late_brings_nothing_back(self):
-        tap, name = Tap(self.node), self.name()
-        self.addCleanup(tap.close)
+        tap, name = self.new_tap(), self.name()
         (cart, value), (other_cart, other_value) = self.site(tap, name, discover=False), self.site(self.node, name)
         for write, undo in [(lambda: cart.add("milk"), lambda: other_cart.remove("milk")),
                             (lambda: value.write("x", {}), lambda: other_value.delete(other_value.read().clock))]:
@@ -193,8 +191,7 @@ class OneNode(MergingTest):
 
     def test_a_write_without_a_reply_is_in_doubt_and_one_to_a_dead_node_is_not(self):
         node = self.cluster(1)[1]
-        tap = Tap(node)
-        self.addCleanup(tap.close)
+        tap = self.new_tap(node)
         cart, _ = self.site(tap, discover=False, timeout=2)
         tap.keep(b"EVAL", "silent")
         self.assertRaises(coterie.OutcomeUnknown, cart.add, "milk")

@@ -5,7 +5,6 @@ import http.client
 import http.server
 import json
 import os
-import pathlib
 import re
 import shutil
 import signal
@@ -65,12 +64,7 @@ class ServiceTest(RecipeTest):
         return self.start_program(self.command(*words))
 
     def start_program(self, command):
-        with tempfile.NamedTemporaryFile(dir=self.folder, suffix=".log", delete=False) as log:
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder)
-        process.log = lambda: pathlib.Path(log.name).read_text(errors="replace")
-        self.addCleanup(process.wait)
-        self.addCleanup(process.terminate if command[0] == "haproxy" else process.kill)
-        return process
+        return self.spawn(*command, stdin=subprocess.DEVNULL, cwd=self.folder, log=self.enterContext(tempfile.NamedTemporaryFile()).name)
 
     def register(self, address, **options):
         registration = self.service.register(address, ttl=600, timeout=PATIENCE_S, **options)
@@ -88,7 +82,7 @@ class Run(ServiceTest):
     def test_the_instance_is_offered_only_while_its_check_passes(self):
         process = self.start("run", "--address", "a:1", "--zone", "east", "--weight", 3, "--meta", "a b=c=\n", "--ttl", "10m", *QUICK_CHECKS,
                              "--check", "command:test -e 'is healthy'", "--", *WAITS)
-        wait_until(lambda: "'test' has exited with 1" in process.log(), "the reason to be logged")
+        wait_until(lambda: "'test' has exited with 1" in process.said(), "the reason to be logged")
         self.await_states({"a:1": "starting"})
         self.run_to_end("pick", status=1)
         (self.folder / "is healthy").touch()
@@ -103,9 +97,9 @@ class Run(ServiceTest):
                   "while :; do sleep 600 & wait; done")
         process = self.start("run", "--address", "a:1", "--check", "none", "--ttl", "10m", "--linger", "0",
                              "--", "sh", "-c", server, "sh", *self.command("list"))
-        wait_until(lambda: "\na:1\n" in "\n" + process.log(), "the server to start")
+        wait_until(lambda: "\na:1\n" in "\n" + process.said(), "the server to start")
         process.send_signal(signal.SIGHUP)
-        wait_until(lambda: "hup\n" in process.log(), "HUP to be forwarded")
+        wait_until(lambda: "hup\n" in process.said(), "HUP to be forwarded")
         self.await_states({"a:1": "up"})
         process.terminate()
         self.assertEqual(process.wait(PATIENCE_S), 7)
@@ -166,7 +160,7 @@ class Watch(ServiceTest):
 
     def test_a_reload_that_hangs_or_fails_is_repeated(self):
         process = self.start("watch", "--output", "out", "--reload-timeout", "500ms", "--", "sh", "-c", "test -e works || exec sleep 600; cp out loaded")
-        wait_until(lambda: "has not ended in time" in process.log(), "the reload to time out")
+        wait_until(lambda: "has not ended in time" in process.said(), "the reload to time out")
         (self.folder / "works").touch()
         self.await_file("loaded", "\n")
 
@@ -176,8 +170,8 @@ class Watch(ServiceTest):
         self.await_file("out", "\n")
         for i in range(1, 4):
             self.register(f"a:{i}")
-            wait_until(lambda: f"a:{i}" in eager.log(), "the other watcher to print the change")
-        self.assertEqual(len(json.loads(eager.log().splitlines()[-1])["instances"]), 3)
+            wait_until(lambda: f"a:{i}" in eager.said(), "the other watcher to print the change")
+        self.assertEqual(len(json.loads(eager.said().splitlines()[-1])["instances"]), 3)
         self.assertEqual((self.folder / "out").read_text(), "\n")
 
     def test_mistakes_are_named(self):
@@ -207,7 +201,7 @@ class Watch(ServiceTest):
 
         wait_until(lambda: change_leases(600_000), "both instances")
         old = self.start("watch", "--settle", "0")
-        wait_until(lambda: "a:1 b:1\n" in old.log(), "the first list")
+        wait_until(lambda: "a:1 b:1\n" in old.said(), "the first list")
         (self.folder / "out").write_text("a:1 b:1\n")
         # The watchers must be back before the servers.
         for server in servers:
@@ -217,19 +211,19 @@ class Watch(ServiceTest):
         end_of_leases = coterie.now() + 3  # log time may be a second behind
         restarted = self.start("watch", "--output", "out")
         late = self.start("run", "--address", "c:1", "--check", "command:false", "--", "sh", "-c", "echo serving; exec sleep 600")
-        wait_until(lambda: "serving" in late.log() and coterie.now() > end_of_leases, "a server to start without the cluster, and the leases to end")
+        wait_until(lambda: "serving" in late.said() and coterie.now() > end_of_leases, "a server to start without the cluster, and the leases to end")
         node.start()
-        wait_until(lambda: "waiting for instances" in restarted.log(), "the new watcher to find the instances in doubt")
+        wait_until(lambda: "waiting for instances" in restarted.said(), "the new watcher to find the instances in doubt")
         for server in servers:
             server.send_signal(signal.SIGCONT)
         wait_until(lambda: len(self.service.instances()) == 2, "the instances to renew")
         self.await_states({"a:1": "up", "b:1": "up", "c:1": "starting"})
         self.register("d:1")
         self.await_file("out", "a:1 b:1 d:1\n")
-        wait_until(lambda: "d:1" in old.log(), "the old watcher to go on")
-        self.assertEqual([line for line in old.log().splitlines() if not line.startswith("coterie")], ["a:1 b:1", "a:1 b:1 d:1"])
-        wait_until(lambda: "was updated" in restarted.log(), "the new watcher to log its update")
-        self.assertEqual(restarted.log().count("was updated"), 1)
+        wait_until(lambda: "d:1" in old.said(), "the old watcher to go on")
+        self.assertEqual([line for line in old.said().splitlines() if not line.startswith("coterie")], ["a:1 b:1", "a:1 b:1 d:1"])
+        wait_until(lambda: "was updated" in restarted.said(), "the new watcher to log its update")
+        self.assertEqual(restarted.said().count("was updated"), 1)
         self.assertEqual([server.poll() for server in servers], [None, None])
 
 
@@ -264,6 +258,8 @@ class HAProxy(ServiceTest):
         (self.folder / "in").write_text(self.template)
         self.run_to_end("watch", "--once", "--template", "in", "--output", "haproxy.cfg")
         haproxy = self.start_program(["haproxy", "-W", "-f", "haproxy.cfg"])
+        self.addCleanup(haproxy.wait)
+        self.addCleanup(haproxy.terminate)  # so that it stops its workers
         self.await_backends()
         # HAProxy ignores the signal while it is loading, so the command repeats it until there is a new worker.
         reload = f"""import os, signal

@@ -242,11 +242,9 @@ class Terminal(ShellTest):
         self.terminal, theirs = pty.openpty()
         self.addCleanup(os.close, self.terminal)
         environment = {"PATH": os.environ["PATH"], "COTERIE_URL": self.node.url(), "PS1": "prompt>", "TERM": "dumb", "HISTFILE": ""}
-        shell = subprocess.Popen(["setsid", "--ctty", "env", "--default-signal", "bash", "--norc", "--noediting", "-i"], stdin=theirs, stdout=theirs,
-                                 stderr=theirs, env=environment)
+        self.spawn("setsid", "--ctty", "env", "--default-signal", "bash", "--norc", "--noediting", "-i", stdin=theirs, stdout=theirs, stderr=theirs,
+                   env=environment)
         os.close(theirs)
-        self.addCleanup(shell.wait)
-        self.addCleanup(shell.kill)
         self.seen = b""
         self.expect("prompt>")
         self.lock = shlex.join([BINARY, "lock", self.name(), *LONG, "--"])
