@@ -7,7 +7,6 @@ import pathlib
 import pty
 import select
 import signal
-import subprocess
 import types
 
 import redis
@@ -406,5 +405,4 @@ class Sources(ImportTest):
         urls = f"redis://mover:secret@127.0.0.1:{free_ports(1)[0]},{node.url()}"
         place = self.folder / "backup"
         for words in ["import", "--from", source.url], ["backup", "--to", place], ["backup", "verify", "--from", place]:
-            done = subprocess.run([BINARY, *words, "--url", urls], capture_output=True, timeout=PATIENCE_S)
-            self.assertEqual(done.returncode, 0, done.stderr)
+            coterie(*words, "--url", urls, text=False, code=0)

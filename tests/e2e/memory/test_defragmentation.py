@@ -8,24 +8,19 @@ from harness import MIB, SANITIZER, ClusterTest, resident_bytes, wait_until
 
 @unittest.skipIf(SANITIZER, "a sanitizer brings its own allocator")
 class Defragmentation(ClusterTest):
-    def follows_the_data_down(self, shards):
-        node = self.cluster(1, ["--memory-limit", "300mb", "--fsync", "never"], shards=shards)[1]
-        client, load = node.client(), HeapLoad()
-        load.fill(client, 400)
-        self.assertGreater(load.keys() * 400, 90 * MIB)
-        load.thin_out(client)
-        allowed = 1.3 * load.keys() * 460 + 64 * MIB
-        wait_until(lambda: resident_bytes(node) < allowed, "memory to be returned", patience_s=90)
-        wait_until(lambda: client.info("memory")["active_defrag_passes"], "the pass to end")
-        keys = list(client.scan_iter(count=10_000))
-        values = [value for first in range(0, len(keys), 1000) for value in client.mget(keys[first:first + 1000])]
-        self.assertTrue(values == ["v" * 400] * load.keys())
-
     def test_resident_memory_follows_the_data_down(self):
-        self.follows_the_data_down(shards=0)
-
-    def test_resident_memory_follows_the_data_of_all_groups_down(self):
-        self.follows_the_data_down(shards=3)
+        for shards in 0, 3:
+            node = self.cluster(1, ["--memory-limit", "300mb", "--fsync", "never"], shards=shards)[1]
+            client, load = node.client(), HeapLoad()
+            load.fill(client, 400)
+            self.assertGreater(load.keys() * 400, 90 * MIB)
+            load.thin_out(client)
+            allowed = 1.3 * load.keys() * 460 + 64 * MIB
+            wait_until(lambda: resident_bytes(node) < allowed, "memory to be returned", patience_s=90)
+            wait_until(lambda: client.info("memory")["active_defrag_passes"], "the pass to end")
+            keys = list(client.scan_iter(count=10_000))
+            values = [value for first in range(0, len(keys), 1000) for value in client.mget(keys[first:first + 1000])]
+            self.assertTrue(values == ["v" * 400] * load.keys())
 
     def test_a_node_survives_ever_longer_values_under_a_hard_limit(self):
         cluster = self.cluster(1, ["--fsync", "never"], started_by=["prlimit", f"--data={300 * MIB}"])

@@ -34,20 +34,15 @@ class NoSecondCopy(ClusterTest):
         overwrite(cluster.leader().client(), range(KEYS))
         return cluster
 
-    def saves_and_backs_up(self, shards):
-        cluster = self.full_cluster(1, shards)
-        place = cluster.directory / "backup"
-        with overwriting(cluster[1]):
-            self.assertTrue(cluster[1].client().save())
-            coterie("backup", "--url", cluster[1].url(), "--to", place, timeout=200, code=0)
-        coterie("backup", "verify", "--from", place, timeout=200, code=0)
-        self.assertEqual(cluster[1].client().dbsize(), KEYS)
-
     def test_snapshots_and_backups_complete_under_writes(self):
-        self.saves_and_backs_up(shards=0)
-
-    def test_snapshots_and_backups_of_all_groups_complete_under_writes(self):
-        self.saves_and_backs_up(shards=3)
+        for shards in 0, 3:
+            cluster = self.full_cluster(1, shards)
+            place = cluster.directory / "backup"
+            with overwriting(cluster[1]):
+                self.assertTrue(cluster[1].client().save())
+                coterie("backup", "--url", cluster[1].url(), "--to", place, timeout=200, code=0)
+            coterie("backup", "verify", "--from", place, timeout=200, code=0)
+            self.assertEqual(cluster[1].client().dbsize(), KEYS)
 
     def test_a_full_follower_takes_a_snapshot_under_writes(self):
         cluster = self.full_cluster(3)

@@ -32,6 +32,11 @@ class TortureTest(ClusterTest):
         """Its temporary files are in the test's folder."""
         return self.spawn(BINARY, "torture", *flags, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={**os.environ, "TMPDIR": self.folder})
 
+    def begin_cluster(self, *flags):
+        process = self.begin(*flags)
+        self.read_until(process, "the cluster is ready")
+        return process
+
     def end(self, process, code, patience_s=180):
         output, _ = process.communicate(timeout=patience_s)
         self.assertEqual(process.returncode, code, output)
@@ -105,8 +110,7 @@ class OurOwn(TortureTest):
     def test_what_is_violated_is_drawn(self):
         """A node's data are taken away while it is down: acknowledged writes are lost, which the checkers see and the picture shows."""
         page = self.folder / "run.html"
-        process = self.begin("--nodes", "1", "--seconds", "24", "--faults", "kill", "--seed", "2", "--html", str(page))
-        self.read_until(process, "the cluster is ready")
+        process = self.begin_cluster("--nodes", "1", "--seconds", "24", "--faults", "kill", "--seed", "2", "--html", str(page))
         self.read_until(process, "kill node")
         data = next(self.folder.glob("coterie-torture-running-*/1/data"))
         shutil.rmtree(data)
@@ -121,8 +125,7 @@ class OurOwn(TortureTest):
     def test_a_signal_ends_it_and_leaves_nothing(self):
         for number in (signal.SIGTERM, signal.SIGINT):
             with self.subTest(number.name):
-                process = self.begin("--nodes", "3", "--seconds", "600", "--seed", "7")
-                self.read_until(process, "the cluster is ready")
+                process = self.begin_cluster("--nodes", "3", "--seconds", "600", "--seed", "7")
                 self.assertEqual(len(processes_of(self.folder)), 3)
                 process.send_signal(number)
                 self.assertIn("interrupted", self.end(process, 3, PATIENCE_S))
@@ -130,8 +133,7 @@ class OurOwn(TortureTest):
                 self.assertEqual(list(self.folder.iterdir()), [])
 
     def test_its_own_sudden_end_takes_the_nodes_with_it(self):
-        process = self.begin("--nodes", "3", "--seconds", "600", "--faults", "pause", "--seed", "7")
-        self.read_until(process, "the cluster is ready")
+        process = self.begin_cluster("--nodes", "3", "--seconds", "600", "--faults", "pause", "--seed", "7")
         self.read_until(process, "pause node")
         self.assertNotEqual(processes_of(self.folder), [])
         process.kill()
@@ -139,11 +141,9 @@ class OurOwn(TortureTest):
         wait_until(lambda: not processes_of(self.folder), "the nodes to be gone, paused ones too")
 
     def test_what_a_killed_run_has_left_the_next_one_removes(self):
-        living = self.begin("--nodes", "1", "--seconds", "600", "--faults", "none")
-        self.read_until(living, "the cluster is ready")
+        living = self.begin_cluster("--nodes", "1", "--seconds", "600", "--faults", "none")
         its_own = set(self.folder.iterdir())
-        killed = self.begin("--nodes", "2", "--seconds", "600", "--faults", "none")
-        self.read_until(killed, "the cluster is ready")
+        killed = self.begin_cluster("--nodes", "2", "--seconds", "600", "--faults", "none")
         killed.kill()
         killed.wait()
         left, = set(self.folder.iterdir()) - its_own
@@ -156,8 +156,7 @@ class OurOwn(TortureTest):
         self.assertEqual(list(self.folder.iterdir()), [])
 
     def test_a_node_that_ends_by_itself_is_told(self):
-        process = self.begin("--nodes", "3", "--seconds", "600", "--faults", "none")
-        self.read_until(process, "the cluster is ready")
+        process = self.begin_cluster("--nodes", "3", "--seconds", "600", "--faults", "none")
         os.kill(processes_of(self.folder)[0], signal.SIGABRT)
         output = self.end(process, 1)
         self.assertRegex(output, r"STALLED: node \d has ended by itself: killed by signal 6")

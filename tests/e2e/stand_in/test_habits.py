@@ -8,7 +8,7 @@ import socket
 
 import redis
 
-from harness import BINARY, PATIENCE_S, Authority, files_below, long_test, wait_until
+from harness import BINARY, PATIENCE_S, Authority, files_below, long_test, new_key_file, wait_until
 from importing import contents, fill, raw, run
 from standing_in import StandInTest
 
@@ -218,8 +218,7 @@ class NoLoss(HabitTest):
         self.assertEqual(list(self.dir.glob("*draft*")), [])
 
     def test_an_encrypted_node_writes_no_dump(self):
-        (self.folder / "key").write_text(os.urandom(32).hex())
-        (self.folder / "key").chmod(0o600)
+        new_key_file(self.folder / "key")
         server = self.start("--encryption-key-file", self.folder / "key")
         self.client().set("key", "a secret")
         for command in (self.client().save, self.client().bgsave):

@@ -124,32 +124,28 @@ class Disks(ClusterTest):
         self.assertIn("may be missing", cluster[1].log_text())
         self.check(cluster[1], 200)
 
-    def test_a_single_node_that_lost_its_vote_keeps_its_data(self):
-        cluster = self.cluster(1)
-        node = cluster[1]
-        self.fill(cluster, 200)
+    def single_node_without(self, name):
+        """It has 200 keys, and has given its replica up. Also returns the content of the lost file."""
+        node = self.cluster(1)[1]
+        self.fill(node.cluster, 200)
         node.kill()
-        (node.data / "state").unlink()
+        content = (node.data / name).read_bytes()
+        (node.data / name).unlink()
         node.start()
         wait_until(lambda: "given up" in node.status()["not_ready_reason"], "the reason to be said")
+        return node, content
+
+    def test_a_single_node_that_lost_its_vote_keeps_its_data(self):
+        node, _ = self.single_node_without("state")
         node.kill()
         self.assertIn("accepted", self.recover(node, "--accept-loss"))
-        cluster.start()
-        self.check(node, 200)
+        self.check(node.start().wait_ready(), 200)
 
     def test_a_single_node_that_lost_its_identity_keeps_its_data(self):
-        cluster = self.cluster(1)
-        node = cluster[1]
-        self.fill(cluster, 200)
-        node.kill()
-        identity = (node.data / "identity").read_bytes()
-        (node.data / "identity").unlink()
-        node.start()
-        wait_until(lambda: "given up" in node.status()["not_ready_reason"], "the reason to be said")
+        node, identity = self.single_node_without("identity")
         self.assertEqual(node.terminate(), 0)
         (node.data / "identity").write_bytes(identity)
-        cluster.start()
-        self.check(node, 200)
+        self.check(node.start().wait_ready(), 200)
 
     @long_test
     def test_a_node_far_behind_is_brought_back_by_a_snapshot(self):
