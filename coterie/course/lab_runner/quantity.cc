@@ -3,7 +3,6 @@
 
 #include <array>
 #include <cstdlib>
-#include <utility>
 
 #include <fmt/format.h>
 
@@ -33,13 +32,5 @@ std::string rounded_time(double seconds) {
 }
 
 std::string rounded_size(double bytes) { return in_best_unit(bytes, {"B", "kB", "MB", "GB"}); }
-
-Row approximated(std::string name, double measured, double predicted, double tolerance,
-                 std::string unit, std::string reference) {
-  Row row = bounded(std::move(name), Row::Claim::near, measured, predicted, std::move(unit),
-                    std::move(reference));
-  row.tolerance = tolerance;
-  return row;
-}
 
 }  // namespace coterie::lab

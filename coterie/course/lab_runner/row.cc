@@ -78,79 +78,77 @@ std::vector<Row> rows_apart(const std::vector<Row>& rows, Row::Group group) {
   return apart;
 }
 
+Row estimated(std::string name, double measured, double predicted, double standard_error,
+              std::string unit, std::string reference) {
+  return {.name = std::move(name),
+          .measured = measured,
+          .predicted = predicted,
+          .standard_error = standard_error,
+          .unit = std::move(unit),
+          .reference = std::move(reference)};
+}
+
 Row simulated(std::string name, const Sample& sample, double predicted, std::string unit,
               std::string reference) {
-  Row row;
-  row.name = std::move(name);
-  row.measured = sample.mean();
-  row.predicted = predicted;
-  row.standard_error = sample.standard_error();
-  row.unit = std::move(unit);
-  row.reference = std::move(reference);
-  return row;
+  return estimated(std::move(name), sample.mean(), predicted, sample.standard_error(),
+                   std::move(unit), std::move(reference));
+}
+
+Row simulated(std::string name, const Sample& sample, const Moments& theory, std::string unit,
+              std::string reference) {
+  const double error = std::sqrt(theory.variance / static_cast<double>(sample.count()));
+  return estimated(std::move(name), sample.mean(), theory.mean, error, std::move(unit),
+                   std::move(reference));
 }
 
 Row simulated(std::string name, const Share& share, double predicted_share, std::string reference) {
-  Row row;
-  row.name = std::move(name);
-  row.measured = 100 * share.share();
-  row.predicted = 100 * predicted_share;
-  row.standard_error = 100 * share.standard_error(predicted_share);
-  row.unit = "%";
-  row.reference = std::move(reference);
-  if (share.count > 0 && share.is_rare(predicted_share)) {
-    row.claim = Row::Claim::near;
-    row.tolerance = 100 * share.rare_tolerance(predicted_share);
-  }
-  return row;
+  Row row = estimated(std::move(name), 100 * share.share(), 100 * predicted_share,
+                      100 * share.standard_error(predicted_share), "%", std::move(reference));
+  if (share.count == 0 || !share.is_rare(predicted_share)) return row;
+  return within(std::move(row), 100 * share.rare_tolerance(predicted_share));
 }
 
 Row counted(std::string name, uint64_t measured, uint64_t predicted, std::string unit,
             std::string reference) {
-  Row row;
-  row.name = std::move(name);
-  row.measured = static_cast<double>(measured);
-  row.predicted = static_cast<double>(predicted);
-  row.unit = std::move(unit);
-  row.reference = std::move(reference);
-  return row;
+  return estimated(std::move(name), static_cast<double>(measured), static_cast<double>(predicted),
+                   0, std::move(unit), std::move(reference));
+}
+
+Row approximated(std::string name, double measured, double predicted, double tolerance,
+                 std::string unit, std::string reference) {
+  return within(
+      estimated(std::move(name), measured, predicted, 0, std::move(unit), std::move(reference)),
+      tolerance);
 }
 
 Row closed_form(std::string name, double computed, double published, double tolerance,
                 std::string unit, std::string reference) {
-  Row row;
-  row.name = std::move(name);
+  Row row = approximated(std::move(name), computed, published, tolerance, std::move(unit),
+                         std::move(reference));
   row.kind = Row::Kind::closed_form;
-  row.claim = Row::Claim::near;
-  row.measured = computed;
-  row.predicted = published;
-  row.tolerance = tolerance;
-  row.unit = std::move(unit);
-  row.reference = std::move(reference);
   return row;
 }
 
 Row bounded(std::string name, Row::Claim claim, double measured, double bound, std::string unit,
             std::string reference) {
-  Row row;
-  row.name = std::move(name);
+  Row row = estimated(std::move(name), measured, bound, 0, std::move(unit), std::move(reference));
   row.claim = claim;
-  row.measured = measured;
-  row.predicted = bound;
-  row.unit = std::move(unit);
-  row.reference = std::move(reference);
   return row;
 }
 
 Row told(std::string name, double measured, double standard_error, std::string unit,
          std::string remark) {
-  Row row;
-  row.name = std::move(name);
-  row.claim = Row::Claim::none;
-  row.measured = measured;
-  row.standard_error = standard_error;
-  row.unit = std::move(unit);
-  row.reference = std::move(remark);
+  return {.name = std::move(name),
+          .claim = Row::Claim::none,
+          .measured = measured,
+          .standard_error = standard_error,
+          .unit = std::move(unit),
+          .reference = std::move(remark)};
+}
+
+Row within(Row row, double tolerance) {
+  row.claim = Row::Claim::near;
+  row.tolerance = tolerance;
   return row;
 }
 

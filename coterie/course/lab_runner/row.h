@@ -34,18 +34,18 @@ struct Row {
   // The table in which it is shown.
   enum class Group : uint8_t { claims, fitted, examples };
 
-  std::string name;
+  std::string name = {};
   Kind kind = Kind::simulated;
   Claim claim = Claim::equal;
   double measured = 0;
-  std::optional<double> predicted;
+  std::optional<double> predicted = {};
   double standard_error = 0;
-  double tolerance = 0;          // of `near`
-  std::string unit;              // "%" has measured and predicted as 0 to 100
-  std::string reference;         // svg, section, equation
-  std::optional<double> course;  // what the course text says, where it says something else
-  bool example = false;          // no mistake of the lab can make it fail
-  bool fitted = false;           // its bound, tolerance or input was fitted to measurements
+  double tolerance = 0;               // of `near`
+  std::string unit = {};              // "%" has measured and predicted as 0 to 100
+  std::string reference = {};         // svg, section, equation
+  std::optional<double> course = {};  // what the course text says, where it says something else
+  bool example = false;               // no mistake of the lab can make it fail
+  bool fitted = false;                // its bound, tolerance or input was fitted to measurements
 
   bool ok() const;
   Group group() const { return example ? Group::examples : fitted ? Group::fitted : Group::claims; }
@@ -67,7 +67,12 @@ Claims claims_of(const std::vector<Row>& rows);
 std::vector<Row> rows_apart(const std::vector<Row>& rows, Row::Group group);
 
 // The usual rows. `reference` says where the prediction comes from.
+Row estimated(std::string name, double measured, double predicted, double standard_error,
+              std::string unit, std::string reference);
 Row simulated(std::string name, const Sample& sample, double predicted, std::string unit,
+              std::string reference);
+// The standard error follows from the theory's variance, which a few runs could only guess.
+Row simulated(std::string name, const Sample& sample, const Moments& theory, std::string unit,
               std::string reference);
 // Both in percent. The standard error is that of a share that is as predicted; where so few hits
 // (or misses) are expected that their number has no bell shape, the claim is `near`, within what
@@ -76,12 +81,17 @@ Row simulated(std::string name, const Share& share, double predicted_share, std:
 // A count that must be just that.
 Row counted(std::string name, uint64_t measured, uint64_t predicted, std::string unit,
             std::string reference);
+// A simulated value that may differ from the prediction by `tolerance`.
+Row approximated(std::string name, double measured, double predicted, double tolerance,
+                 std::string unit, std::string reference);
 Row closed_form(std::string name, double computed, double published, double tolerance,
                 std::string unit, std::string reference);
 Row bounded(std::string name, Row::Claim claim, double measured, double bound, std::string unit,
             std::string reference);
 Row told(std::string name, double measured, double standard_error, std::string unit,
          std::string remark);
+// The same row, with the claim `near`.
+Row within(Row row, double tolerance);
 // The same row, as an example.
 Row example(Row row);
 // The same row, as a fitted check. Its reference says what was fitted.

@@ -14,12 +14,10 @@ namespace coterie::lab {
 namespace {
 
 Row row(Row::Claim claim, double measured, double predicted, double standard_error) {
-  Row row;
-  row.claim = claim;
-  row.measured = measured;
-  row.predicted = predicted;
-  row.standard_error = standard_error;
-  return row;
+  return {.claim = claim,
+          .measured = measured,
+          .predicted = predicted,
+          .standard_error = standard_error};
 }
 
 TEST(Row, FourStandardErrorsAreTheBound) {

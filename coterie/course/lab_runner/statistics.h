@@ -25,6 +25,11 @@ class Sample {
   double least_ = 0, most_ = 0;
 };
 
+// What theory says of a random value.
+struct Moments {
+  double mean = 0, variance = 0;
+};
+
 // How often something was so.
 struct Share {
   uint64_t hits = 0;

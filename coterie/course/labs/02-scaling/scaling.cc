@@ -72,15 +72,12 @@ CourseAgain course_again(const lab::Setup& setup) {
 
 void add_sharing(const Found& found, std::vector<Row>& rows) {
   const double ideal = std::sqrt(found.even.work.seconds() / found.even.handover.seconds());
-  rows.push_back(lab::bounded("fastest with so many machines", Row::Claim::near,
-                              static_cast<double>(found.best), std::max(ideal, 1.0), "",
-                              "sqrt(work / handover)"));
-  rows.back().tolerance = 1;
+  rows.push_back(lab::approximated("fastest with so many machines", static_cast<double>(found.best),
+                                   std::max(ideal, 1.0), 1, "", "sqrt(work / handover)"));
   const size_t sixteen = std::find(tried.begin(), tried.end(), 16) - tried.begin();
-  rows.push_back(lab::bounded("16 machines, even parts", Row::Claim::near, found.even_s[sixteen],
-                              expected_s(found.even, 16), "s",
-                              "w/n + (n-1) h, as the course has it"));
-  rows.back().tolerance = 1e-6;
+  rows.push_back(lab::approximated("16 machines, even parts", found.even_s[sixteen],
+                                   expected_s(found.even, 16), 1e-6, "s",
+                                   "w/n + (n-1) h, as the course has it"));
   rows.push_back(simulated("16 machines, uneven parts", found.scattered[sixteen].seconds,
                            expected_s(found.uneven, 16), "s", "latest of n exponential parts"));
   double harmonic = 0;
@@ -108,14 +105,8 @@ void add_queues(const lab::Setup& setup, double load, std::vector<Row>& rows) {
   const Shops found = observe_shops(noon, steps, mix_seed(setup.seed, 500));
   const Shops theory = expect_shops(load), errors = errors_of_shops(load, steps);
   const auto add = [&](std::string name, double Shops::*time, std::string reference) {
-    Row row;
-    row.name = std::move(name);
-    row.measured = found.*time;
-    row.predicted = theory.*time;
-    row.standard_error = errors.*time;
-    row.unit = "services";
-    row.reference = std::move(reference);
-    rows.push_back(std::move(row));
+    rows.push_back(lab::estimated(std::move(name), found.*time, theory.*time, errors.*time,
+                                  "services", std::move(reference)));
   };
   add("four machines, a queue each", &Shops::separate, "M/M/1: 1/(1-r)");
   add("four machines, one queue", &Shops::common, "M/M/4, Erlang C");
@@ -129,9 +120,8 @@ void add_queues(const lab::Setup& setup, double load, std::vector<Row>& rows) {
 
 void add_laws(const Found& found, const std::vector<Case>& cases, std::vector<Row>& rows) {
   const auto add = [&](std::string name, double constant, double expected, std::string reference) {
-    rows.push_back(lab::bounded(std::move(name), Row::Claim::near, constant, expected, "",
-                                std::move(reference)));
-    rows.back().tolerance = 1e-6;
+    rows.push_back(
+        lab::approximated(std::move(name), constant, expected, 1e-6, "", std::move(reference)));
   };
   add("Amdahl's a, from its points", cases[0].own().law.a, alone_share, "the share for one alone");
   add("Gustafson's a, from its points", cases[1].own().law.a, alone_share, "the same");

@@ -87,10 +87,9 @@ Deaths observe_deaths(const Given& given, uint64_t deaths, uint64_t seed) {
 // Of an expectation that leaves something small out.
 Row near(std::string name, const lab::Sample& sample, double predicted, double left_out,
          std::string unit, std::string reference) {
-  Row row = simulated(std::move(name), sample, predicted, std::move(unit), std::move(reference));
-  row.claim = Row::Claim::near;
-  row.tolerance = 4 * row.standard_error + left_out;
-  return row;
+  const Row row =
+      simulated(std::move(name), sample, predicted, std::move(unit), std::move(reference));
+  return within(row, 4 * row.standard_error + left_out);
 }
 
 void add_deaths(const Given& given, const Deaths& deaths, std::vector<Row>& rows) {

@@ -179,10 +179,8 @@ Row lost_row(double round_trip, bool told_first, uint64_t runs, uint64_t seed) {
 }
 
 Row near_ms(std::string name, double measured, double theory, std::string reference) {
-  Row row = lab::closed_form(std::move(name), to_tenths(measured), to_tenths(theory), 0.11, "ms",
-                             std::move(reference));
-  row.kind = Row::Kind::simulated;
-  return row;
+  return lab::approximated(std::move(name), to_tenths(measured), to_tenths(theory), 0.11, "ms",
+                           std::move(reference));
 }
 
 lab::Outcome run(const lab::Setup& setup) {

@@ -80,19 +80,11 @@ lab::Share answered(const Sale& sale, std::initializer_list<NodeId> at) {
   return share;
 }
 
-Row exactly(std::string name, double measured, double predicted, std::string unit,
-            std::string reference) {
-  Row row = lab::counted(std::move(name), 0, 0, std::move(unit), std::move(reference));
-  row.measured = measured;
-  row.predicted = predicted;
-  return row;
-}
-
 void add_sales(const Sales& sales, Cut cut, std::vector<Row>& rows) {
   const auto share = [&rows](std::string name, const lab::Share& measured, double predicted,
                              std::string reference) {
-    rows.push_back(
-        exactly(std::move(name), percent * measured.share(), predicted, "%", std::move(reference)));
+    rows.push_back(lab::estimated(std::move(name), percent * measured.share(), predicted, 0, "%",
+                                  std::move(reference)));
   };
   share("consistent: answered at A, cut off", answered(sales.consistent, {office_a}), 0,
         "no majority, no answer");
@@ -182,26 +174,22 @@ Apartness drift_apart(const lab::Setup& setup) {
 
 // A count over all cuts against its mean, of which the variance is known too. Where that is small,
 // what differs from the most likely count are few coincidences, and these have no bell shape.
-Row expected_row(std::string name, uint64_t total, uint64_t cuts, const Expected& one, double scale,
-                 std::string unit, std::string reference) {
+Row expected_row(std::string name, uint64_t total, uint64_t cuts, const lab::Moments& one,
+                 double scale, std::string unit, std::string reference) {
   // Bernstein's inequality allows 4 deviations + 16/3 at the same odds as 4 deviations alone do in
   // a large count; few_more is that term, rounded down.
   constexpr double few = 25, few_more = 5;
   const auto n = static_cast<double>(cuts);
   const double variance = std::max(one.variance, 0.0) * n;
-  Row row = exactly(std::move(name), scale * static_cast<double>(total) / n, scale * one.mean,
-                    std::move(unit), std::move(reference));
-  row.standard_error = scale * std::sqrt(variance) / n;
-  if (variance < few) {
-    row.claim = Row::Claim::near;
-    row.tolerance = scale * (4 * std::sqrt(variance) + few_more) / n;
-  }
-  return row;
+  Row row =
+      lab::estimated(std::move(name), scale * static_cast<double>(total) / n, scale * one.mean,
+                     scale * std::sqrt(variance) / n, std::move(unit), std::move(reference));
+  return variance < few ? within(row, scale * (4 * std::sqrt(variance) + few_more) / n) : row;
 }
 
 void add_drift(const Apartness& apart, std::vector<Row>& rows) {
   const uint64_t keys = apart.drawn.keys, writes = apart.drawn.writes;
-  const Expected both = changed_on_both(keys, writes);
+  const lab::Moments both = changed_on_both(keys, writes);
   rows.push_back(expected_row("available: old answers, when the cut ends", apart.differ, apart.cuts,
                               changed(keys, 2 * writes), percent / (2 * static_cast<double>(keys)),
                               "%", "(1 - (1-1/K)^2w) / 2"));
@@ -228,11 +216,12 @@ void add_counts(const lab::Setup& setup, const std::vector<size_t>& refused,
   for (const size_t replicas : {size_t{4}, size_t{5}}) {
     const auto all = static_cast<double>(replicas);
     const size_t silenced = replicas % 2 == 0 ? replicas : replicas / 2;
-    rows.push_back(exactly(fmt::format("consistent: refused, {} replicas cut {}|{}", replicas,
-                                       replicas - replicas / 2, replicas / 2),
-                           percent * static_cast<double>(refused[replicas - 2]) / all,
-                           percent * static_cast<double>(silenced) / all, "%",
-                           replicas % 2 == 0 ? "half is no majority" : "the minority's share"));
+    rows.push_back(
+        lab::estimated(fmt::format("consistent: refused, {} replicas cut {}|{}", replicas,
+                                   replicas - replicas / 2, replicas / 2),
+                       percent * static_cast<double>(refused[replicas - 2]) / all,
+                       percent * static_cast<double>(silenced) / all, 0, "%",
+                       replicas % 2 == 0 ? "half is no majority" : "the minority's share"));
   }
   const quorum::ReadWrite one_each{offices, 1, 1}, two_each{offices, 2, 2};
   rows.push_back(simulated("no cut, write to 1 of 3, read 1 of 3: it is found",

@@ -14,7 +14,7 @@ double missed(uint64_t keys, uint64_t writes, double count) {
 
 // Of a number of keys for which something holds: for one that it does, and for two that it does for
 // both.
-Expected from_pairs(uint64_t keys, double one, double both) {
+lab::Moments from_pairs(uint64_t keys, double one, double both) {
   const auto k = static_cast<double>(keys);
   const double mean = k * one;
   return {mean, mean + k * (k - 1) * both - mean * mean};
@@ -22,12 +22,12 @@ Expected from_pairs(uint64_t keys, double one, double both) {
 
 }  // namespace
 
-Expected changed(uint64_t keys, uint64_t writes) {
+lab::Moments changed(uint64_t keys, uint64_t writes) {
   const double one = missed(keys, writes, 1), two = missed(keys, writes, 2);
   return from_pairs(keys, 1 - one, 1 - 2 * one + two);
 }
 
-Expected changed_on_both(uint64_t keys, uint64_t writes) {
+lab::Moments changed_on_both(uint64_t keys, uint64_t writes) {
   const double one = missed(keys, writes, 1), two = missed(keys, writes, 2);
   const double a_side = 1 - one, a_side_both = 1 - 2 * one + two;
   return from_pairs(keys, a_side * a_side, a_side_both * a_side_both);

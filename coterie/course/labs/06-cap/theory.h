@@ -5,17 +5,15 @@
 
 #include <cstdint>
 
+#include "coterie/course/lab_runner/statistics.h"
+
 namespace coterie::labs::split {
 
-struct Expected {
-  double mean = 0, variance = 0;
-};
-
 // Keys that were changed by some of so many writes. REQUIRES: keys >= 2
-Expected changed(uint64_t keys, uint64_t writes);
+lab::Moments changed(uint64_t keys, uint64_t writes);
 
 // Keys that were changed on both sides, each of which had so many writes: K (1 - (1 - 1/K)^w)^2.
 // REQUIRES: keys >= 2
-Expected changed_on_both(uint64_t keys, uint64_t writes);
+lab::Moments changed_on_both(uint64_t keys, uint64_t writes);
 
 }  // namespace coterie::labs::split

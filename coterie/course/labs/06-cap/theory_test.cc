@@ -42,7 +42,7 @@ double variance(const lab::Sample& all) {
 TEST(CapTheory, IsWhatCountingAllWaysGives) {
   for (const auto& [keys, writes] : {std::pair<uint64_t, uint64_t>{2, 3}, {3, 2}, {4, 3}, {5, 2}}) {
     const Counted counted = all_ways(keys, writes);
-    const Expected any = changed(keys, 2 * writes), both = changed_on_both(keys, writes);
+    const lab::Moments any = changed(keys, 2 * writes), both = changed_on_both(keys, writes);
     EXPECT_NEAR(any.mean, counted.changed.mean(), 1e-9);
     EXPECT_NEAR(any.variance, variance(counted.changed), 1e-9);
     EXPECT_NEAR(both.mean, counted.on_both.mean(), 1e-9);

@@ -117,14 +117,8 @@ void add_batches(const Found& found, std::vector<Row>& rows) {
   const Shop& shop = found.shop;
   const auto in_ms = [](lab::Sample Served::*sample, const Served& served, std::string name,
                         double expected_s, std::string reference) {
-    Row row;
-    row.name = std::move(name);
-    row.measured = 1e3 * (served.*sample).mean();
-    row.standard_error = 1e3 * (served.*sample).standard_error();
-    row.predicted = 1e3 * expected_s;
-    row.unit = "ms";
-    row.reference = std::move(reference);
-    return row;
+    return lab::estimated(std::move(name), 1e3 * (served.*sample).mean(), 1e3 * expected_s,
+                          1e3 * (served.*sample).standard_error(), "ms", std::move(reference));
   };
   const Expected expected = natural(shop.cost, shop.rate);
   const Served& free = found.runs[0].served;
@@ -184,12 +178,10 @@ void add_capacity(bool free_items, std::vector<Row>& rows) {
   for (const auto& [size, a_second] : published) {
     const Served served = serve({Policy::fixed, size}, {0.01, free_items ? 0 : 0.00004},
                                 std::numeric_limits<double>::infinity(), 10 * size, 1);
-    rows.push_back(lab::bounded(
+    rows.push_back(lab::approximated(
         fmt::format("a sync of 10 ms, batches of {}", lab::number_text(static_cast<double>(size))),
-        Row::Claim::near,
         std::round(10 * static_cast<double>(served.answered) / served.last_answer_s) / 10, a_second,
-        "a second", "b/(10 ms + 40 us b)"));
-    rows.back().tolerance = size == 1 ? 0.05 : 0.5;
+        size == 1 ? 0.05 : 0.5, "a second", "b/(10 ms + 40 us b)"));
   }
 }
 
@@ -216,10 +208,9 @@ void add_calls(const lab::Setup& setup, lab::Outcome& outcome) {
     const double work_s = time_of(one.wanted, at_the_server).seconds();
     table.lines.push_back(
         {one.name, fmt::format("{:.3f} s", way_s), fmt::format("{:.3f} s", work_s)});
-    outcome.rows.push_back(lab::bounded(fmt::format("1,000 balances, {}", one.name),
-                                        Row::Claim::near, time_of(one.wanted, cost).seconds(),
-                                        one.expected_s, "s", "BEGINNER, fallacy 2"));
-    outcome.rows.back().tolerance = 1e-6;
+    outcome.rows.push_back(lab::approximated(fmt::format("1,000 balances, {}", one.name),
+                                             time_of(one.wanted, cost).seconds(), one.expected_s,
+                                             1e-6, "s", "BEGINNER, fallacy 2"));
     if (!one.course_s) outcome.rows.back().reference = "the third way";
   }
   outcome.tables.push_back(std::move(table));

@@ -38,20 +38,13 @@ Row lost_row(const lab::Setup& setup, const Site& site) {
   const Expected expected = expect_loss(site, gains);
   Site tried = site;
   if (setup.breaks("one-visitor")) tried.servers = 1, tried.rate = 1;
-  Row row;
-  row.name = "lost by GET, add one, SET";
-  row.measured = 100 * lost_share(tried, gains, mix_seed(setup.seed, 1));
-  row.predicted = 100 * expected.lost;
-  row.standard_error = 100 * expected.standard_error;
-  row.unit = "%";
-  row.reference = "l w / (1 + l w), a Geiger counter";
+  const double lost = lost_share(tried, gains, mix_seed(setup.seed, 1));
+  Row row = lab::estimated("lost by GET, add one, SET", 100 * lost, 100 * expected.lost,
+                           100 * expected.standard_error, "%", "l w / (1 + l w), a Geiger counter");
   lab::Share share;  // where few are lost, they are lost one by one
   share.count = static_cast<uint64_t>(expected.views);
-  if (share.is_rare(expected.lost)) {
-    row.claim = Row::Claim::near;
-    row.tolerance = 100 * share.rare_tolerance(expected.lost);
-  }
-  return row;
+  if (!share.is_rare(expected.lost)) return row;
+  return within(row, 100 * share.rare_tolerance(expected.lost));
 }
 
 struct Cost {
@@ -127,11 +120,7 @@ Row counted_again(const lab::Sample& per_view, double loss) {
   row.course = 1;
   lab::Share again;
   again.count = static_cast<uint64_t>(views * expected);
-  if (again.is_rare(loss)) {
-    row.claim = Row::Claim::near;
-    row.tolerance = again.rare_tolerance(loss) * expected * expected;
-  }
-  return row;
+  return again.is_rare(loss) ? within(row, again.rare_tolerance(loss) * expected * expected) : row;
 }
 
 void add_silence(double loss, const Silence& found, std::vector<Row>& rows) {

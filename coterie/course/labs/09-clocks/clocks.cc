@@ -9,7 +9,6 @@
 #include "coterie/base/random.h"
 #include "coterie/course/lab_runner/lab.h"
 #include "coterie/course/lab_runner/number_text.h"
-#include "coterie/course/lab_runner/quantity.h"
 #include "coterie/course/labs/09-clocks/account.h"
 #include "coterie/course/labs/09-clocks/examples.h"
 #include "coterie/course/labs/09-clocks/offsets.h"

@@ -42,10 +42,7 @@ Row alarms(std::string name, const Judged& judged, double truth, std::string ref
   const lab::Share& share = judged.false_alarms;
   Row row = simulated(std::move(name), judged.stretches, truth, "a day", std::move(reference));
   if (truth < 0.005) row.standard_error = share.standard_error(truth);
-  if (share.is_rare(truth)) {
-    row.claim = Row::Claim::near;
-    row.tolerance = heartbeats_a_day * share.rare_tolerance(truth);
-  }
+  if (share.is_rare(truth)) row = within(row, heartbeats_a_day * share.rare_tolerance(truth));
   row.measured *= heartbeats_a_day;
   row.standard_error *= heartbeats_a_day;
   row.predicted = heartbeats_a_day * truth;
@@ -214,14 +211,10 @@ void add_group(const lab::Setup& setup, const Group& group, std::vector<Row>& ro
   rows.push_back(simulated(members + "the living do not answer", probing.unanswered,
                            detect::swim_unanswered(group.loss, group.helpers),
                            "(1-q^2)(1-q^4)^k, the same"));
-  const Cost cost = expected_cost(group);
-  lab::Row messages;
-  messages.name = members + "messages of each in a period";
-  messages.measured = probing.messages;
-  messages.predicted = cost.mean;
-  messages.standard_error = std::sqrt(cost.variance / probing.probes);
-  messages.reference = "2, and 4 a helper, as messages arrive";
-  rows.push_back(std::move(messages));
+  const lab::Moments cost = expected_cost(group);
+  rows.push_back(lab::estimated(members + "messages of each in a period", probing.messages,
+                                cost.mean, std::sqrt(cost.variance / probing.probes), "",
+                                "2, and 4 a helper, as messages arrive"));
 }
 
 // What must go wrong for a false alarm.

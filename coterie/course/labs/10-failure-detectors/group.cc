@@ -74,7 +74,7 @@ Probing probe(const Group& group, uint64_t periods, uint64_t seed) {
 
 // A message and its answer; of both the sender pays only if what they answer has arrived. Without
 // an answer each helper is asked, asks, is answered, and answers: as far as messages arrive.
-Cost expected_cost(const Group& group) {
+lab::Moments expected_cost(const Group& group) {
   const double q = 1 - group.loss, p = group.loss;
   const double helpers = std::min<double>(group.helpers, static_cast<double>(group.members) - 2);
   const double one = 1 + q + q * q + q * q * q;

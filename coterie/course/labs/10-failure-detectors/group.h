@@ -28,10 +28,7 @@ struct Probing {
 Probing probe(const Group& group, uint64_t periods, uint64_t seed);
 
 // The messages that a probe takes, and their variance.
-struct Cost {
-  double mean = 0, variance = 0;
-};
-Cost expected_cost(const Group& group);
+lab::Moments expected_cost(const Group& group);
 
 // What heartbeats to everybody take instead.
 double heartbeats_of_member(size_t members, uint64_t intervals);

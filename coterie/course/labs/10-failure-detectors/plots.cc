@@ -143,7 +143,7 @@ Plot cost_plot(const Group& group, uint64_t effort, uint64_t seed) {
   for (const uint64_t members : {10, 30, 100, 300, 1'000}) {
     sized.members = members;
     const auto x = static_cast<double>(members);
-    const Cost cost = expected_cost(sized);
+    const lab::Moments cost = expected_cost(sized);
     swim_theory.points.push_back({x, cost.mean});
     all_theory.points.push_back({x, x - 1});
     // Everybody knows everybody, so that a group costs the square of its size.

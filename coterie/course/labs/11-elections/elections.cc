@@ -86,9 +86,8 @@ void add_voting(const lab::Setup& setup, std::vector<Row>& rows) {
   const auto add = [&rows, runs](std::string name, uint64_t measured, double predicted,
                                  uint64_t course, std::string reference) {
     const double percent = 100 / static_cast<double>(runs);
-    rows.push_back(lab::counted(std::move(name), 0, 0, "%", std::move(reference)));
-    rows.back().measured = percent * static_cast<double>(measured);
-    rows.back().predicted = predicted;
+    rows.push_back(lab::estimated(std::move(name), percent * static_cast<double>(measured),
+                                  predicted, 0, "%", std::move(reference)));
     rows.back().course = std::round(percent * static_cast<double>(course));
   };
   add("the first leader died: there is another", again, 100, course_again,
@@ -187,10 +186,9 @@ void add_outages(const Figure16& figure, const Outages& outages, std::vector<Row
   rows.push_back(lab::bounded("all wait the same: no leader after 9.9 s", Row::Claim::at_least,
                               100 - share_within(figure.same, 9'900), 90, "%",
                               "the paper's figure 16: always"));
-  rows.push_back(lab::closed_form("waits differ by up to 5 ms: median",
-                                  std::round(median_of(figure.five)), 287, within, "ms",
-                                  "figure 16"));
-  rows.back().kind = Row::Kind::simulated;
+  rows.push_back(lab::approximated("waits differ by up to 5 ms: median",
+                                   std::round(median_of(figure.five)), 287, within, "ms",
+                                   "figure 16"));
   rows.push_back(lab::bounded("waits differ by up to 50 ms: the longest", Row::Claim::at_most,
                               std::round(figure.fifty.back()), 1'000, "ms", "figure 16: 513 ms"));
   // How far these three may be from the paper's measurements was chosen by experiment.

@@ -138,12 +138,6 @@ lab::Table policies_table(const lab::Setup& setup, const ByPolicy& seen) {
   return table;
 }
 
-Row within(Row row, double tolerance) {
-  row.claim = Row::Claim::near;
-  row.tolerance = tolerance;
-  return row;
-}
-
 // Taking turns is not random: a share is off by at most one request at each end of the count, plus
 // `points` percentage points for inexact weights.
 Row share_in_turn(std::string name, const lab::Share& share, double expected, double points,

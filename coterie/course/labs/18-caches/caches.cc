@@ -34,13 +34,6 @@ std::string rounded(Duration time) {
 }
 int64_t drift_ppm(const lab::Setup& setup) { return setup.breaks("slow-clock") ? -300'000 : 0; }
 
-// The error is that of the theory's variance, which a few runs could only guess.
-Row queries_row(std::string name, const Stampede& found, caching::Moments theory, std::string by) {
-  Row row = simulated(std::move(name), found.queries, theory.mean, "", std::move(by));
-  row.standard_error = std::sqrt(theory.variance / static_cast<double>(found.queries.count()));
-  return row;
-}
-
 Curve running_curve(std::string name, const Stampede& found, double query_ms) {
   Curve curve{.name = std::move(name), .shape = Curve::Shape::line};
   int sample = Stampede::first_sample;
@@ -67,11 +60,12 @@ void add_stampede(const lab::Setup& setup, lab::Outcome& outcome) {
       measure({"early refresh, at random", {.coalesce = false, .early_refresh = 1}});
 
   const double reads = crowd.reads_per_query(), query_ms = crowd.query.seconds() * 1e3;
-  outcome.rows = {
-      queries_row("queries of one expiry: plain cache", plain, caching::plain_stampede(reads),
-                  "1 + rate x query"),
-      queries_row("... one query for all who wait", coalesced, {1, 0}, "the others join it"),
-      queries_row("... early refresh", early, caching::early_stampede(reads), "tends to e")};
+  outcome.rows = {simulated("queries of one expiry: plain cache", plain.queries,
+                            caching::plain_stampede(reads), "", "1 + rate x query"),
+                  simulated("... one query for all who wait", coalesced.queries, lab::Moments{1, 0},
+                            "", "the others join it"),
+                  simulated("... early refresh", early.queries, caching::early_stampede(reads), "",
+                            "tends to e")};
   outcome.answers.push_back(answer_from(outcome.rows[0]));
   outcome.plots.push_back(
       {fmt::format("One copy expires, and the database gets {:.0f} {} for it", plain.queries.mean(),
@@ -194,8 +188,7 @@ void add_eviction(const lab::Setup& setup, lab::Outcome& outcome) {
   Row row = simulated(fmt::format("LRU, {} of 1,000 keys: hits", capacity), found,
                       caching::hit_ratio(keys, capacity, skew), "Che's approximation");
   // Half a point for the approximation, and five errors since successive hits are not independent.
-  row.claim = Row::Claim::near;
-  row.tolerance = 0.5 + 5 * row.standard_error;
+  row = within(row, 0.5 + 5 * row.standard_error);
   row.fitted = true;  // neither allowance is derived
   outcome.answers.push_back(answer_from(row));
   outcome.rows.push_back(std::move(row));

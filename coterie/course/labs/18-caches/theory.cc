@@ -7,12 +7,12 @@
 
 namespace coterie::labs::caching {
 
-Moments plain_stampede(double reads) { return {1 + reads, reads}; }
+lab::Moments plain_stampede(double reads) { return {1 + reads, reads}; }
 
 // Time is counted in queries, from the expiry. A read at t < 0 refreshes with probability e^t, so
 // expected(t) would have done so by t. Given the time of the first, the number of those that follow
 // it within one query is Poisson.
-Moments early_stampede(double reads) {
+lab::Moments early_stampede(double reads) {
   const auto expected = [&](double t) { return reads * (t < 0 ? portable_exp(t) : 1 + t); };
   constexpr int steps = 500;
   const double step = (portable_log(1 + reads) + 12) / steps;

@@ -3,18 +3,16 @@
 
 #include <cstddef>
 
-namespace coterie::labs::caching {
+#include "coterie/course/lab_runner/statistics.h"
 
-struct Moments {
-  double mean = 0, variance = 0;
-};
+namespace coterie::labs::caching {
 
 // Queries that one expiry causes, when `reads` arrive on average while a query runs: the first
 // miss, and all that come before its reply.
-Moments plain_stampede(double reads);
+lab::Moments plain_stampede(double reads);
 // The same with early refresh at beta = 1. For many reads it tends to e (Vattani, Chierichetti &
 // Lowenstein 2015). REQUIRES: reads > 0
-Moments early_stampede(double reads);
+lab::Moments early_stampede(double reads);
 
 // The probability that a reply is overtaken by an invalidation that leaves `gap` later, both with
 // exponential delays of mean `jitter`.

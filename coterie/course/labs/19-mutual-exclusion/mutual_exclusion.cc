@@ -132,7 +132,7 @@ std::vector<lab::Row> lock_rows(uint64_t n, const Designs& designs) {
 // Returns how long a round takes.
 lab::Answer add_barrier(const Workers& workers, uint64_t count, std::vector<lab::Row>& rows) {
   const Rounds rounds = run_rounds(workers, count, false);
-  const Slowest slowest = slowest_of(workers.count);
+  const lab::Moments slowest = slowest_of(workers.count);
   const double work_ms = workers.work.seconds() * 1e3, delay_ms = workers.delay.seconds() * 1e3;
   rows.push_back(counted("barrier: workers that leave too early", rounds.left_early, 0, "",
                          "each name counts once"));

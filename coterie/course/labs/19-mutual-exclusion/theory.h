@@ -3,6 +3,8 @@
 
 #include <cstdint>
 
+#include "coterie/course/lab_runner/statistics.h"
+
 namespace coterie::labs::critical_section {
 
 // K nodes make K (K - 1) differences, and n - 1 are needed. For 20, 29 and 30 no set reaches this
@@ -29,11 +31,8 @@ inline double token_messages(uint64_t n, uint64_t wanting) {
 }
 
 // Of the longest of n exponential times with mean 1: while k still run, the next ends after 1/k.
-struct Slowest {
-  double mean = 0, variance = 0;
-};
-inline Slowest slowest_of(uint64_t n) {
-  Slowest slowest;
+inline lab::Moments slowest_of(uint64_t n) {
+  lab::Moments slowest;
   for (uint64_t k = 1; k <= n; ++k) {
     slowest.mean += 1 / static_cast<double>(k);
     slowest.variance += 1 / static_cast<double>(k * k);

@@ -164,8 +164,7 @@ Row answered_row(Strategy strategy, const Runs& runs) {
   if (spread > 40)
     return lab::told(row.name, row.measured, row.standard_error, "%", "chance decides here");
   const double chance = spread + 200 * std::sqrt(work / fluid.load / fluid.length);
-  row.claim = Row::Claim::near;
-  row.tolerance = chance * (0.15 + 1.3 / std::sqrt(static_cast<double>(runs.all.size())));
+  row = within(row, chance * (0.15 + 1.3 / std::sqrt(static_cast<double>(runs.all.size()))));
   row.fitted = true;  // the two factors were chosen by experiment
   return row;
 }

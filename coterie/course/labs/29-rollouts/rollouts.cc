@@ -113,12 +113,11 @@ picture::Plot bugs_plot(const lab::Setup& setup, Options options) {
 // The theory has an even flow where round robin has turns, so the alarm may be off by one round and
 // each step by a request. And a canary that rarely passes costs a whole rolling update when it does.
 Row failures_row(Strategy strategy, const Options& options, const lab::Sample& failures) {
-  const Expected expected = expect_failures(strategy, options);
+  const lab::Moments expected = expect_failures(strategy, options);
   const auto runs = static_cast<double>(failures.count());
-  Row row = simulated(name_of(strategy) + ": failed requests", failures, expected.mean, "",
+  Row row = simulated(name_of(strategy) + ": failed requests", failures, expected, "",
                       "k + b r x exposure");
   row.claim = Row::Claim::near;
-  row.standard_error = std::sqrt(expected.variance / runs);
   row.tolerance =
       4 * row.standard_error + (strategy == Strategy::all_at_once ? 2 : 0) + options.bug;
   if (strategy == Strategy::all_at_once || strategy == Strategy::blue_green) return row;

@@ -36,7 +36,7 @@ double whole_exposure(Strategy strategy, const Options& options, double at_alarm
 
 }  // namespace
 
-Expected expect_failures(Strategy strategy, const Options& options) {
+lab::Moments expect_failures(Strategy strategy, const Options& options) {
   const double bug = options.bug;
   double later = 0, later_squared = 0;  // means, of the requests after the alarm
   double probability = portable_pow(bug, options.alarm), rest = 1;

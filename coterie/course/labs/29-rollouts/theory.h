@@ -4,14 +4,12 @@
 // binomial number fail. Requests are taken as an even flow. rollout.h uses nothing of this.
 #pragma once
 
+#include "coterie/course/lab_runner/statistics.h"
 #include "coterie/course/labs/29-rollouts/rollout.h"
 
 namespace coterie::labs::deploy {
 
-struct Expected {
-  double mean = 0, variance = 0;
-};
 // REQUIRES: 0 < bug <= 1, at least 2 servers
-Expected expect_failures(Strategy strategy, const Options& options);
+lab::Moments expect_failures(Strategy strategy, const Options& options);
 
 }  // namespace coterie::labs::deploy

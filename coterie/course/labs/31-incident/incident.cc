@@ -21,7 +21,6 @@ namespace {
 
 using lab::spoken;
 using picture::Curve;
-using Claim = lab::Row::Claim;
 
 // In the order of Design.
 constexpr std::array<const char*, 4> design_names = {"asynchronous", "no-failover", "synchronous",
@@ -119,11 +118,7 @@ lab::Table designs_table(const Designs& designs, int64_t calls) {
 
 lab::Row away_row(const char* name, const Measured& design, Duration expected, Duration tolerance,
                   const char* why) {
-  lab::Row row =
-      lab::bounded(name, Claim::near, design.away_s.mean(), expected.seconds(), "s", why);
-  row.standard_error = design.away_s.standard_error();
-  row.tolerance = tolerance.seconds();
-  return row;
+  return within(simulated(name, design.away_s, expected.seconds(), "s", why), tolerance.seconds());
 }
 
 std::vector<lab::Row> rows_of(const Designs& designs, const lab::Setup& setup) {

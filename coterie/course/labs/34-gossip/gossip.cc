@@ -85,12 +85,10 @@ Measured measure(const Variant& variant, const lab::Setup& setup) {
 }
 
 // The error is that of the theory's variance, which a few runs could only guess.
-Row against_chain(std::string name, const lab::Sample& sample, rumours::Moments theory,
+Row against_chain(std::string name, const lab::Sample& sample, lab::Moments theory,
                   std::string unit, std::string_view roughly) {
-  Row row = simulated(std::move(name), sample, theory.mean, std::move(unit),
-                      fmt::format("Markov chain; {}", roughly));
-  row.standard_error = std::sqrt(theory.variance / static_cast<double>(sample.count()));
-  return row;
+  return simulated(std::move(name), sample, theory, std::move(unit),
+                   fmt::format("Markov chain; {}", roughly));
 }
 
 void add_spreading(const lab::Setup& setup, lab::Outcome& outcome) {
@@ -120,7 +118,7 @@ void add_spreading(const lab::Setup& setup, lab::Outcome& outcome) {
 
   const Measured alone = measure(stopping, setup), backed = measure(repaired, setup);
   // Only a caller that hears "knew it" may stop.
-  const rumours::Moments residue =
+  const lab::Moments residue =
       rumours::residue(nodes, (1 - loss) / static_cast<double>(setup.settings.whole("k")));
   outcome.rows.push_back(against_chain(alone.name + ": never hear it", alone.missed_percent,
                                        {100 * residue.mean, 1e4 * residue.variance}, "%",

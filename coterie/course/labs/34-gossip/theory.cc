@@ -83,7 +83,7 @@ Spreading spreading(size_t nodes, bool push, bool pull, double loss) {
 
 // The order of the calls does not matter, so the chain takes them one by one: the next that changes
 // anything either wins a spreader or loses one.
-Moments residue(size_t nodes, double stop) {
+lab::Moments residue(size_t nodes, double stop) {
   std::vector<double> spreaders(nodes + 2);  // the probability of so many, with `ignorant` left
   spreaders[1] = 1;
   double mean = 0, square = 0;

@@ -6,14 +6,12 @@
 #include <cstddef>
 #include <vector>
 
+#include "coterie/course/lab_runner/statistics.h"
+
 namespace coterie::labs::rumours {
 
-struct Moments {
-  double mean = 0, variance = 0;
-};
-
 struct Spreading {
-  Moments rounds;                // until all know
+  lab::Moments rounds;           // until all know
   std::vector<double> informed;  // the expected share after round 0, 1, 2 ..., until all know
 };
 
@@ -23,7 +21,7 @@ Spreading spreading(size_t nodes, bool push, bool pull, double loss);
 
 // The share that never hears a pushed rumour, if a node that tells it in vain stops with
 // probability `stop` (Maki & Thompson 1973). REQUIRES: nodes >= 2; stop > 0
-Moments residue(size_t nodes, double stop);
+lab::Moments residue(size_t nodes, double stop);
 
 // Expected counts when `changed` of `keys` keys differ, and keys fall into leaves at random.
 struct Comparison {
