@@ -277,8 +277,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab day_one() {
   lab::Lab lab;
-  lab.name = "day-one";
-  lab.folder = "01-day-one";
   lab.question = "You told everybody. Who has heard it?";
   lab.summary = "three nodes, five steps: messages, a broadcast, replication, a failure, recovery";
   lab.texts = "Day 001";

@@ -201,8 +201,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab scaling() {
   lab::Lab lab;
-  lab.name = "scaling";
-  lab.folder = "02-scaling";
   lab.question = "When does another machine make it slower?";
   lab.summary =
       "one job on more and more machines: the cost of handing out parts and waiting for the "

@@ -203,8 +203,6 @@ std::string refuse(const lab::Settings& settings) {
 
 lab::Lab replication() {
   lab::Lab lab;
-  lab.name = "replication";
-  lab.folder = "03-replication";
   lab.version = 2;
   lab.question = "How many copies are enough?";
   lab.summary = "copies of data against machines that fail: reading, writing, losing nothing";

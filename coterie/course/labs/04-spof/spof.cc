@@ -235,8 +235,6 @@ std::string refuse(const lab::Settings& settings) {
 
 lab::Lab spof() {
   lab::Lab lab;
-  lab.name = "spof";
-  lab.folder = "04-spof";
   lab.version = 2;
   lab.question = "The one machine that matters dies. What do its replicas buy you?";
   lab.summary = "single points of failure, and what failover costs: detection and an election";

@@ -227,8 +227,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab geo() {
   lab::Lab lab;
-  lab.name = "geo";
-  lab.folder = "05-geo";
   lab.question = "What does distance cost, and who pays?";
   lab.summary = "replicas around the world: quick reads, and writes that wait for a majority";
   lab.texts = "Module 01, 3.4; BEGINNER, 2.4; Day 001; Smith, 2";

@@ -283,8 +283,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab cap() {
   lab::Lab lab;
-  lab.name = "cap";
-  lab.folder = "06-cap";
   lab.question = "The network is cut in two. Refuse, or go on and disagree?";
   lab.summary = "a store that stays consistent and one that stays available, under the same cut";
   lab.texts = "Module 01, exercise 2; Comprehensive Introduction, 4.2; Smith, 2";

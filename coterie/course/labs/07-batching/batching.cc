@@ -271,8 +271,6 @@ std::string refuse(const lab::Settings& settings) {
 
 lab::Lab batching() {
   lab::Lab lab;
-  lab.name = "batching";
-  lab.folder = "07-batching";
   lab.question = "How long should a request wait for its batch to fill?";
   lab.summary = "fixed, lingering and natural batches: latency and throughput";
   lab.texts = "BEGINNER, fallacy 2; Module 01, exercise 3";

@@ -264,8 +264,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab lost_update() {
   lab::Lab lab;
-  lab.name = "lost-update";
-  lab.folder = "08-lost-update";
   lab.version = 2;
   lab.question = "A hundred servers increment one counter. Is the total right?";
   lab.summary = "a counter that many servers change at once, over a network that loses messages";

@@ -217,8 +217,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab clocks() {
   lab::Lab lab;
-  lab.name = "clocks";
-  lab.folder = "09-clocks";
   lab.version = 2;
   lab.question = "Which came first?";
   lab.summary =

@@ -300,8 +300,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab failure_detectors() {
   lab::Lab lab;
-  lab.name = "failure-detectors";
-  lab.folder = "10-failure-detectors";
   lab.version = 2;
   lab.question = "How long until a silent node may be called dead?";
   lab.summary = "failure detectors compared: finding a crash quickly, or avoiding false alarms";

@@ -269,8 +269,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab elections() {
   lab::Lab lab;
-  lab.name = "elections";
-  lab.folder = "11-elections";
   lab.version = 2;
   lab.question = "The leader is dead. Who leads now, and who says so?";
   lab.summary =

@@ -200,8 +200,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab locks() {
   lab::Lab lab;
-  lab.name = "locks";
-  lab.folder = "12-locks";
   lab.question = "You hold the lock. Are you sure?";
   lab.summary = "locks with a lease: pauses that outlive it, careless releases, fencing tokens";
   lab.texts = "BEGINNER, 8.2 and 7.3";

@@ -241,8 +241,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab two_phase_commit() {
   lab::Lab lab;
-  lab.name = "two-phase-commit";
-  lab.folder = "13-two-phase-commit";
   lab.question = "The coordinator dies in the middle of a transfer. Who may decide?";
   lab.summary = "all or nothing: two and three phases, commit between Raft groups, commit wait";
   lab.texts = "BEGINNER, fallacy 1; Comprehensive Introduction, 4.2; Smith";

@@ -204,8 +204,6 @@ std::string refuse(const lab::Settings& settings) {
 
 lab::Lab paxos() {
   lab::Lab lab;
-  lab.name = "paxos";
-  lab.folder = "14-paxos";
   lab.question = "Paxos, Viewstamped Replication or Raft: which is the fastest?";
   lab.summary = "three consensus protocols under the same faults; duelling proposers";
   lab.texts = "Smith; BEGINNER; Comprehensive Introduction";

@@ -237,8 +237,6 @@ std::string refuse(const lab::Settings& settings) {
 
 lab::Lab lying_nodes() {
   lab::Lab lab;
-  lab.name = "lying-nodes";
-  lab.folder = "15-lying-nodes";
   lab.question = "One replica lies. How many does it take to outvote it?";
   lab.summary =
       "Byzantine failures: why a majority is not enough, what PBFT withstands, what it costs";

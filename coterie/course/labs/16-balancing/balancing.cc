@@ -260,8 +260,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab balancing() {
   lab::Lab lab;
-  lab.name = "balancing";
-  lab.folder = "16-balancing";
   lab.question = "One server in ten is slower. What does an equal share cost?";
   lab.summary =
       "load balancing: round robin, weights, least connections, random two, health checks";

@@ -206,8 +206,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab ring() {
   lab::Lab lab;
-  lab.name = "ring";
-  lab.folder = "17-ring";
   lab.question = "A node joins. How many keys must move?";
   lab.summary = "consistent hashing, virtual nodes, ranges, and moving data while it is used";
   lab.texts = "Comprehensive Introduction, 11.1; Module 01, 2.2; BEGINNER, fallacy 5; Smith";

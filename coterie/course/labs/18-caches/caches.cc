@@ -219,8 +219,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab caches() {
   lab::Lab lab;
-  lab.name = "caches";
-  lab.folder = "18-caches";
   lab.question = "The cache answers nearly every read. What can go wrong?";
   lab.summary = "stampedes, invalidation races, stale copies, leases, write-behind, LRU";
   lab.texts = "BEGINNER, fallacy 2; Comprehensive Introduction, 11.1; Smith";

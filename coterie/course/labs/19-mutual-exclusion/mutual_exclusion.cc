@@ -198,8 +198,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab mutual_exclusion() {
   lab::Lab lab;
-  lab.name = "mutual-exclusion";
-  lab.folder = "19-mutual-exclusion";
   lab.question = "Take the lock server away. What does a lock cost then?";
   lab.summary = "locks without a server: Lamport, Ricart-Agrawala, Maekawa, a token; barriers";
   lab.texts = "BEGINNER, 8.2 and 8.3; Day 001";

@@ -308,8 +308,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab retry_storms() {
   lab::Lab lab;
-  lab.name = "retry-storms";
-  lab.folder = "20-retry-storms";
   lab.question = "The server stalls for four seconds. How long is the outage?";
   lab.summary =
       "overload that retries keep alive: backoff, jitter, budgets, breakers, short queues";

@@ -200,8 +200,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab calls() {
   lab::Lab lab;
-  lab.name = "calls";
-  lab.folder = "21-calls";
   lab.question = "The same function, on another machine. What does a call cost now?";
   lab.summary = "local and remote calls: round trips, small messages, encodings, connections";
   lab.texts = "BEGINNER, fallacies 2 and 7";

@@ -255,8 +255,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab gigabyte() {
   lab::Lab lab;
-  lab.name = "gigabyte";
-  lab.folder = "22-gigabyte";
   lab.question = "How long does a gigabyte take?";
   lab.summary = "bandwidth, windows and round trips; compression; sending only what has changed";
   lab.texts = "BEGINNER, fallacy 3";

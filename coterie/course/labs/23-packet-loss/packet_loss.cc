@@ -241,8 +241,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab packet_loss() {
   lab::Lab lab;
-  lab.name = "packet-loss";
-  lab.folder = "23-packet-loss";
   lab.question = "One packet in a hundred is lost. Is the cluster 1 % slower?";
   lab.summary =
       "what lost packets cost Raft in latency and throughput, with and without a reliable link";

@@ -242,8 +242,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab growth() {
   lab::Lab lab;
-  lab.name = "growth";
-  lab.folder = "24-growth";
   lab.question = "Which is cheaper: a bigger machine, or more machines?";
   lab.summary =
       "the cost of growth: big and small machines, scheduling, autoscaling, spot machines";

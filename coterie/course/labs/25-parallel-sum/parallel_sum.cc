@@ -213,8 +213,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab parallel_sum() {
   lab::Lab lab;
-  lab.name = "parallel-sum";
-  lab.folder = "25-parallel-sum";
   lab.question = "Eight processes share a sum. Is it still the same sum?";
   lab.summary = "a sum over 1 to 8 processes: wrong parts, rounding, and the speed-up";
   lab.texts = "Module 01, 3.3";

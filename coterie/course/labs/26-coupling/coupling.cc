@@ -247,8 +247,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab coupling() {
   lab::Lab lab;
-  lab.name = "coupling";
-  lab.folder = "26-coupling";
   lab.question = "Workers share a counter, and one process dies. Who else stops?";
   lab.summary = "shared memory, sockets and Raft: what an operation costs, what a crash does";
   lab.texts = "Module 01, 5";

@@ -252,8 +252,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab consistency() {
   lab::Lab lab;
-  lab.name = "consistency";
-  lab.folder = "27-consistency";
   lab.question = "Can you read an answer before its question?";
   lab.summary = "consistency models: which of them allow the histories of five stores";
   lab.texts = "Comprehensive Introduction, 4.2; Smith";

@@ -213,8 +213,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab architectures() {
   lab::Lab lab;
-  lab.name = "architectures";
-  lab.folder = "28-architectures";
   lab.question = "Everybody wants the same file. Who should send it?";
   lab.summary =
       "client-server, peer-to-peer, hybrid; services or one program; layers, REST and gRPC";

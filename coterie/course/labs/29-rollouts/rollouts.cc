@@ -232,8 +232,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab rollouts() {
   lab::Lab lab;
-  lab.name = "rollouts";
-  lab.folder = "29-rollouts";
   lab.question = "The new version has a bug. How many requests hit it?";
   lab.summary = "rolling, blue-green, canary; versions that must work together; draining a site";
   lab.texts = "Smith; BEGINNER, fallacy 6; Module 01, 3.2";

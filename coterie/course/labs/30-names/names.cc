@@ -196,8 +196,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab names() {
   lab::Lab lab;
-  lab.name = "names";
-  lab.folder = "30-names";
   lab.question = "The service has moved. How long do clients call its old address?";
   lab.summary = "names, addresses and identifiers: a registry, leases, caches, collisions";
   lab.texts = "BEGINNER, fallacy 5; Module 01, 4; Comprehensive Introduction, 2";

@@ -228,8 +228,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab incident() {
   lab::Lab lab;
-  lab.name = "incident";
-  lab.folder = "31-incident";
   lab.question = "The network is back after 43 seconds. Why is the service not?";
   lab.summary = "GitHub on 21 October 2018, replayed: a primary with a backup against Raft";
   lab.texts = "Module 01, 2.2 and exercise 1; BEGINNER, 8.1; Smith";

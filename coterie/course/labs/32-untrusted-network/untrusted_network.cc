@@ -209,8 +209,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab untrusted_network() {
   lab::Lab lab;
-  lab.name = "untrusted-network";
-  lab.folder = "32-untrusted-network";
   lab.question = "The message is encrypted. Can it still be changed?";
   lab.summary = "what encryption, MACs, certificates, tokens and rate limits each prevent";
   lab.texts = "BEGINNER, fallacy 4; Module 01, 1; Smith, security";

@@ -308,8 +308,6 @@ std::vector<lab::Break> breaks() {
 
 lab::Lab mapreduce() {
   lab::Lab lab;
-  lab.name = "mapreduce";
-  lab.folder = "33-mapreduce";
   lab.question = "Twelve machines count words. One is slow. How late is the result?";
   lab.summary = "blocks in racks, stragglers and backup tasks, dying workers, iterations in memory";
   lab.texts = "Smith, Hadoop and Spark; BEGINNER, 2.3 and fallacy 3";

@@ -230,8 +230,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab gossip() {
   lab::Lab lab;
-  lab.name = "gossip";
-  lab.folder = "34-gossip";
   lab.question = "Each node tells one other, at random. When do all of them know?";
   lab.summary = "epidemic broadcast, rumours that die, and repair by Merkle trees and deltas";
   lab.texts = "Day 001; BEGINNER, fallacy 3";

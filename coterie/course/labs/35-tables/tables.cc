@@ -120,8 +120,6 @@ lab::Outcome run(const lab::Setup& setup) {
 
 lab::Lab tables() {
   lab::Lab lab;
-  lab.name = "tables";
-  lab.folder = "35-tables";
   lab.question = "A table is split over two servers. Is it still one table?";
   lab.summary = "rows and columns on two PostgreSQL servers; indexes, graphs, documents and keys";
   lab.texts = "Smith, fragmentation; Smith, data retrieval; Smith, relational databases";
