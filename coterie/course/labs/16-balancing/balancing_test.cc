@@ -5,7 +5,7 @@
 
 #include "coterie/course/labs/16-balancing/real.h"
 #include "coterie/course/labs/16-balancing/theory.h"
-#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/test_run.h"
 
 namespace coterie::labs::fleet {
 namespace {
@@ -43,12 +43,8 @@ TEST(BalancingFleet, RealProcessesAnswerAndGetTheirShares) {
 }
 
 TEST(BalancingLab, TheRightChoiceIsWhatTheDeadServerGot) {
-  const lab::Lab& lab = *find("balancing");
-  lab::Setup setup = standard_setup(lab);
-  setup.runs = lab.runs_least;
-  EXPECT_EQ(lab.run(setup).answers[1].choice, 2u);
-  setup.broken = "per-connection";
-  EXPECT_EQ(lab.run(setup).answers[1].choice, 1u);
+  EXPECT_EQ(run_briefly("balancing").answers[1].choice, 2u);
+  EXPECT_EQ(run_briefly("balancing", "per-connection").answers[1].choice, 1u);
 }
 
 }  // namespace

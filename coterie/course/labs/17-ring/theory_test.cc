@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/test_run.h"
 
 namespace coterie::labs::sharding {
 namespace {
@@ -33,11 +33,7 @@ TEST(RingTheory, ManyVirtualNodesApproachTheLargestOfNormalValues) {
 }
 
 TEST(RingLab, DoesNotCallHashModNARing) {
-  const lab::Lab& lab = *find("ring");
-  lab::Setup setup = standard_setup(lab);
-  setup.runs = lab.runs_least;
-  setup.broken = "modulo";
-  EXPECT_EQ(lab.run(setup).finding.find("ring"), std::string::npos);
+  EXPECT_EQ(run_briefly("ring", "modulo").finding.find("ring"), std::string::npos);
 }
 
 }  // namespace

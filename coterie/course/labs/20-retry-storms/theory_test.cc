@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/course/labs/20-retry-storms/service.h"
-#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/test_run.h"
 
 namespace coterie::labs::storms {
 namespace {
@@ -43,11 +43,7 @@ TEST(StormService, TipsWhereTheModelDoes) {
 }
 
 TEST(StormLab, SpeaksOfJitterOnlyIfThereIsSome) {
-  const lab::Lab& lab = *find("retry-storms");
-  lab::Setup setup = standard_setup(lab);
-  setup.runs = lab.runs_least;
-  setup.broken = "no-jitter";
-  const lab::Outcome outcome = lab.run(setup);
+  const lab::Outcome outcome = run_briefly("retry-storms", "no-jitter");
   EXPECT_EQ((outcome.finding + outcome.plots[2].title).find("jitter"), std::string::npos);
 }
 

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/course/labs/24-growth/spot.h"
-#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/test_run.h"
 
 namespace coterie::labs::growing {
 namespace {
@@ -34,11 +34,9 @@ TEST(GrowthSpot, AHopelessJobIsGivenUp) {
 }
 
 TEST(GrowthTheory, AClusterCanWinInTwoRanges) {
-  const lab::Lab& lab = *find("growth");
-  lab::Setup setup = standard_setup(lab);
-  setup.runs = lab.runs_least;
-  ASSERT_TRUE(setup.settings.set("shared=4") && setup.settings.set("exponent=1.16"));
-  EXPECT_TRUE(lab.run(setup).plots[0].title.ends_with("25 to 33 or 44 to at least 64 machines"));
+  EXPECT_TRUE(run_briefly("growth", "", {"shared=4", "exponent=1.16"})
+                  .plots[0]
+                  .title.ends_with("25 to 33 or 44 to at least 64 machines"));
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include "coterie/course/labs/28-architectures/download.h"
 #include "coterie/course/labs/28-architectures/theory.h"
 #include "coterie/course/labs/28-architectures/wire.h"
-#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/test_run.h"
 
 namespace coterie::labs::structure {
 namespace {
@@ -48,12 +48,8 @@ TEST(ArchitecturesDownload, WaitsForTheLastFreeRider) {
 }
 
 TEST(ArchitecturesDownload, TheRightChoiceFollowsTheRun) {
-  const lab::Lab& lab = *find("architectures");
-  lab::Setup setup = standard_setup(lab);
-  setup.runs = lab.runs_least;
-  EXPECT_EQ(lab.run(setup).answers[1].choice, 1u);
-  setup.broken = "free-riders";
-  EXPECT_EQ(lab.run(setup).answers[1].choice, 0u);
+  EXPECT_EQ(run_briefly("architectures").answers[1].choice, 1u);
+  EXPECT_EQ(run_briefly("architectures", "free-riders").answers[1].choice, 0u);
 }
 
 }  // namespace

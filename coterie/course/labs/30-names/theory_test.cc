@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/test_run.h"
 
 namespace coterie::labs::discovery {
 namespace {
@@ -23,12 +23,8 @@ TEST(NamesTheory, FailedCallsAreTheAreaUnderTheFailingShare) {
 }
 
 TEST(NamesAnswers, TheRightChoiceFollowsTheRun) {
-  const lab::Lab& lab = *find("names");
-  lab::Setup setup = standard_setup(lab);
-  setup.runs = lab.runs_least;
-  EXPECT_EQ(lab.run(setup).answers[1].choice, 1u);
-  setup.broken = "fixed-address";
-  EXPECT_EQ(lab.run(setup).answers[1].choice, 2u);
+  EXPECT_EQ(run_briefly("names").answers[1].choice, 1u);
+  EXPECT_EQ(run_briefly("names", "fixed-address").answers[1].choice, 2u);
 }
 
 }  // namespace

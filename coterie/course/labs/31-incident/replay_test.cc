@@ -4,9 +4,8 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/course/lab_runner/execute.h"
 #include "coterie/course/labs/31-incident/theory.h"
-#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/test_run.h"
 
 namespace coterie::labs::outage_2018 {
 
@@ -26,15 +25,9 @@ TEST(IncidentReplay, OnlyAnAsynchronousFailoverLeavesConfirmedWritesBehind) {
 }
 
 TEST(IncidentReplay, NoChoiceIsCalledRightThatTheRunContradicts) {
-  const lab::Lab& incident = *find("incident");
-  lab::Setup setup = standard_setup(incident);
-  setup.runs = 1;
-  EXPECT_EQ(execute(incident, setup).answers[1].choice, 2u);
-  setup.broken = "promote-anywhere";
-  EXPECT_FALSE(execute(incident, setup).answers[2].choice);
-  setup.broken = "";
-  ASSERT_TRUE(setup.settings.set("partition=2s"));
-  EXPECT_FALSE(execute(incident, setup).answers[1].choice);
+  EXPECT_EQ(run_briefly("incident").answers[1].choice, 2u);
+  EXPECT_FALSE(run_briefly("incident", "promote-anywhere").answers[2].choice);
+  EXPECT_FALSE(run_briefly("incident", "", {"partition=2s"}).answers[1].choice);
 }
 
 }  // namespace coterie::labs::outage_2018

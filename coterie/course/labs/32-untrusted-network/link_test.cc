@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/test_run.h"
 
 namespace coterie::labs::untrusted {
 namespace {
@@ -27,13 +27,8 @@ TEST(UntrustedLink, AMacAloneStopsChangesAndHidesNothing) {
 }
 
 TEST(UntrustedLink, TheRightChoiceFollowsTheProtection) {
-  const lab::Lab& lab = *find("untrusted-network");
-  lab::Setup setup = standard_setup(lab);
-  setup.runs = lab.runs_least;
-  ASSERT_TRUE(setup.settings.set("tamper=0"));
-  EXPECT_EQ(lab.run(setup).answers[1].choice, 1u);
-  setup.broken = "no-mac";
-  EXPECT_EQ(lab.run(setup).answers[1].choice, 2u);
+  EXPECT_EQ(run_briefly("untrusted-network", "", {"tamper=0"}).answers[1].choice, 1u);
+  EXPECT_EQ(run_briefly("untrusted-network", "no-mac", {"tamper=0"}).answers[1].choice, 2u);
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/course/labs/33-mapreduce/page_rank.h"
-#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/test_run.h"
 
 namespace coterie::labs::word_counting {
 namespace {
@@ -29,26 +29,19 @@ TEST(MapReduceTheory, PageRankSolvesItsEquations) {
 }
 
 TEST(MapReduceLab, TitlesSayWhatHappened) {
-  const lab::Lab& lab = *find("mapreduce");
-  lab::Setup setup = standard_setup(lab);
-  setup.runs = lab.runs_least;
-  setup.broken = "no-backup";
-  const lab::Outcome outcome = lab.run(setup);
+  const lab::Outcome outcome = run_briefly("mapreduce", "no-backup");
   EXPECT_EQ((outcome.finding + outcome.plots[0].title).find("backup"), std::string::npos);
-  setup.broken = "equal-machines";
-  EXPECT_TRUE(lab.run(setup).story.value().title.starts_with("All workers are equally fast"));
+  EXPECT_TRUE(run_briefly("mapreduce", "equal-machines")
+                  .story.value()
+                  .title.starts_with("All workers are equally fast"));
 }
 
 TEST(MapReduceLab, ClaimsTheRuleOfLocalityAndNotItsApproximation) {
-  const lab::Lab& lab = *find("mapreduce");
-  lab::Setup setup = standard_setup(lab);
-  setup.runs = lab.runs_least;
   const char* rule = "... elsewhere, though a local task waited";
-  const lab::Outcome outcome = lab.run(setup);
+  const lab::Outcome outcome = run_briefly("mapreduce");
   EXPECT_FALSE(outcome.row("map tasks on a machine that has the block").is_claim());
   EXPECT_TRUE(outcome.row(rule).ok());
-  setup.broken = "any-worker";
-  EXPECT_FALSE(lab.run(setup).row(rule).ok());
+  EXPECT_FALSE(run_briefly("mapreduce", "any-worker").row(rule).ok());
 }
 
 }  // namespace

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/course/labs/34-gossip/repair.h"
-#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/test_run.h"
 
 namespace coterie::labs::rumours {
 namespace {
@@ -49,11 +49,7 @@ TEST(GossipTheory, OneKeyCostsWhatIsExpectedWithAnySeed) {
 }
 
 TEST(GossipLab, WhatIsOverlookedIsCountedOnceAndNotCalledRepaired) {
-  const lab::Lab& lab = *find("gossip");
-  lab::Setup setup = standard_setup(lab);
-  setup.runs = lab.runs_least;
-  setup.broken = "keys-only";
-  const lab::Outcome outcome = lab.run(setup);
+  const lab::Outcome outcome = run_briefly("gossip", "keys-only");
   EXPECT_EQ(outcome.row("... differences overlooked").measured, 2'000);
   EXPECT_TRUE(outcome.plots[1].title.ends_with("not repaired"));
 }
