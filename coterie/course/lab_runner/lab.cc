@@ -9,6 +9,11 @@
 
 namespace coterie::lab {
 
+void Outcome::tell(Story told) {
+  story = std::move(told.run);
+  events = std::move(told.events);
+}
+
 bool Outcome::ok() const {
   return std::all_of(rows.begin(), rows.end(), [](const Row& row) { return row.ok(); });
 }

@@ -54,6 +54,12 @@ struct Event {
   std::string text;
 };
 
+// A run that is drawn, with its moments.
+struct Story {
+  picture::Run run;
+  std::vector<Event> events;
+};
+
 // The answer to a question, as this run has it.
 struct Answer {
   std::string measured;          // "99.23 %"
@@ -71,6 +77,7 @@ struct Outcome {
   std::vector<Event> events;
   std::optional<picture::Run> story;  // where messages matter: drawn in space and time
 
+  void tell(Story told);  // sets `story` and `events`
   bool ok() const;
   const Row& row(std::string_view name) const;  // REQUIRES: there is one
 };

@@ -1,11 +1,22 @@
 // See raft_recorder.h.
 #include "coterie/course/lab_runner/raft_recorder.h"
 
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/trial/frame_summary.h"
 
 namespace coterie::lab {
 
 using Role = picture::Standing::Role;
+
+void add_transmitted(picture::Run& run, const raft::Transmitted& transmitted, Instant origin,
+                     const picture::MessageName& name) {
+  const Instant ended = transmitted.lost ? transmitted.sent : transmitted.arrives;
+  picture::Message& drawn =
+      add_message(run, transmitted.message.from_node.value, transmitted.message.to_node.value,
+                  {(transmitted.sent - origin).ns, (ended - origin).ns}, name.kind, name.text);
+  if (transmitted.lost) drawn.fate = picture::Message::Fate::lost;
+  drawn.routine = name.routine;
+}
 
 RaftRecorder::RaftRecorder(raft::ClusterOptions& options)
     : nodes_(options.nodes), recorder_(options.nodes) {
@@ -22,19 +33,8 @@ void RaftRecorder::begin(const raft::RaftCluster& cluster) {
 
 void RaftRecorder::heard(const raft::Transmitted& transmitted) {
   if (!begun_) return;
-  const raft::Message& message = transmitted.message;
-  picture::MessageName name = trial::summarize_message(message);
-  picture::Message drawn;
-  drawn.number = recorder_.run().messages.size() + 1;
-  drawn.from = static_cast<uint32_t>(message.from_node.value);
-  drawn.to = static_cast<uint32_t>(message.to_node.value);
-  drawn.sent_ns = at(transmitted.sent).ns;
-  drawn.ended_ns = transmitted.lost ? drawn.sent_ns : at(transmitted.arrives).ns;
-  drawn.fate = transmitted.lost ? picture::Message::Fate::lost : picture::Message::Fate::delivered;
-  drawn.kind = std::move(name.kind);
-  drawn.text = std::move(name.text);
-  drawn.routine = name.routine;
-  recorder_.run().messages.push_back(std::move(drawn));
+  add_transmitted(recorder_.run(), transmitted, origin_,
+                  trial::summarize_message(transmitted.message));
 }
 
 void RaftRecorder::look(const raft::RaftCluster& cluster) {
@@ -72,6 +72,14 @@ void RaftRecorder::look(const raft::RaftCluster& cluster) {
           {static_cast<uint32_t>(node.value), now.ns, seen.commit.value});
     }
   }
+}
+
+void RaftRecorder::watch(raft::RaftCluster& cluster, Duration how_long) {
+  const auto never = [&] {
+    look(cluster);
+    return false;
+  };
+  cluster.run_until(never, how_long);
 }
 
 picture::Run RaftRecorder::finish(const raft::RaftCluster& cluster) {

@@ -24,6 +24,7 @@ class RaftRecorder {
 
   // What has changed since it last looked. After each event, or as often as it should be exact.
   void look(const raft::RaftCluster& cluster);
+  void watch(raft::RaftCluster& cluster, Duration how_long);  // runs it, and looks at each event
   // What happened before is forgotten: the run begins here, at 0.
   void begin(const raft::RaftCluster& cluster);
   picture::RunRecorder& run() { return recorder_; }
@@ -47,5 +48,9 @@ class RaftRecorder {
   bool begun_ = false;
   std::map<NodeId, Seen> seen_;
 };
+
+// Draws a message of the cluster, on an axis that begins at `origin`.
+void add_transmitted(picture::Run& run, const raft::Transmitted& transmitted, Instant origin,
+                     const picture::MessageName& name);
 
 }  // namespace coterie::lab

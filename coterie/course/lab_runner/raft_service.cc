@@ -74,4 +74,13 @@ Outage observe_outage(const RaftServiceOptions& options) {
   return service.outage();
 }
 
+void make_leader(raft::RaftCluster& cluster, NodeId node) {
+  const auto leads = [&] {
+    if (cluster.leader() && cluster.leader() != node) cluster.transfer(cluster.leader(), node);
+    return cluster.leader() == node && cluster.machine(node).committed_in_term();
+  };
+  const bool in_time = cluster.run_until(leads, seconds(600));
+  COTERIE_ASSERT(in_time);
+}
+
 }  // namespace coterie::lab

@@ -68,4 +68,7 @@ class RaftService {
 
 Outage observe_outage(const RaftServiceOptions& options);
 
+// Runs the cluster until this node can serve; whoever else is elected hands over to it.
+void make_leader(raft::RaftCluster& cluster, NodeId node);
+
 }  // namespace coterie::lab

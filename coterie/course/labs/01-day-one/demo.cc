@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/course/algorithms/link/reliable_link.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/01-day-one/course_node.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 
@@ -31,11 +32,9 @@ class Demo {
   Demo(double loss, uint64_t seed, bool told, Duration longest)
       : simulator_(network(loss, seed, longest)) {
     if (told) picture::record(simulator_, story_, words_of);
-    for (uint64_t i = 1; i <= 3; ++i) {
-      simulator_.add(NodeId(i), [this](NodeId node, Now) {
-        return CourseNode(node, 3, node == second ? kept_ : CourseNode::Data());
-      });
-    }
+    lab::add_nodes(simulator_, 3, [this](NodeId node, Now) {
+      return CourseNode(node, 3, node == second ? kept_ : CourseNode::Data());
+    });
   }
   sim::MessageSimulator<CourseNode>& simulator() { return simulator_; }
   void begin(int step, std::string what) {
@@ -127,8 +126,7 @@ CourseDemo run_course_demo(double loss, uint64_t seed, bool story, Duration long
 
 bool copies_differ(double loss, uint64_t seed, int writers) {
   sim::MessageSimulator<CourseNode> simulator(network(loss, seed));
-  for (uint64_t i = 1; i <= 3; ++i)
-    simulator.add(NodeId(i), [](NodeId node, Now) { return CourseNode(node, 3, {}); });
+  lab::add_nodes(simulator, 3, [](NodeId node, Now) { return CourseNode(node, 3, {}); });
   simulator.input(first, Replicate{"config_version", "1.2.3"});
   if (writers > 1) simulator.input(second, Replicate{"config_version", "1.2.4"});
   simulator.run_for(milliseconds(100));

@@ -7,6 +7,8 @@
 #include <variant>
 
 #include "coterie/base/assert.h"
+#include "coterie/course/lab_runner/raft_recorder.h"
+#include "coterie/course/lab_runner/raft_service.h"
 #include "coterie/course/labs/01-day-one/demo.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/raft_cluster/raft_cluster.h"
@@ -20,11 +22,7 @@ constexpr NodeId first(1), second(2), third(3);
 class Repaired {
  public:
   Repaired(double loss, uint64_t seed, bool told) : told_(told), cluster_(options(loss, seed)) {
-    until([&] {
-      if (cluster_.leader() && cluster_.leader() != first)
-        cluster_.transfer(cluster_.leader(), first);
-      return cluster_.leader() == first && cluster_.machine(first).committed_in_term();
-    });
+    lab::make_leader(cluster_, first);
     cluster_.run_for(milliseconds(500));
     began_ = cluster_.now();
   }
@@ -128,19 +126,11 @@ class Repaired {
     const bool news = reply != nullptr && reply->durable > durable_[message.from_node];
     if (news) durable_[message.from_node] = reply->durable;
     if (!entries && !news) return;
-    picture::Message drawn;
-    drawn.number = story_.run().messages.size() + 1;
-    drawn.from = static_cast<uint32_t>(message.from_node.value);
-    drawn.to = static_cast<uint32_t>(message.to_node.value);
-    drawn.sent_ns = (transmitted.sent - began_).ns;
-    drawn.ended_ns = transmitted.lost ? drawn.sent_ns : (transmitted.arrives - began_).ns;
-    drawn.fate =
-        transmitted.lost ? picture::Message::Fate::lost : picture::Message::Fate::delivered;
-    drawn.kind = entries ? "entry" : "confirmation";
-    drawn.text = !entries                      ? "has it"
-                 : append->entries.size() == 1 ? texts_[append->previous_index.next()]
-                                               : "all it has missed";
-    story_.run().messages.push_back(std::move(drawn));
+    const std::string text = !entries                      ? "has it"
+                             : append->entries.size() == 1 ? texts_[append->previous_index.next()]
+                                                           : "all it has missed";
+    lab::add_transmitted(story_.run(), transmitted, began_,
+                         {entries ? "entry" : "confirmation", text});
   }
   // What each node holds, as it has applied it.
   void look() {

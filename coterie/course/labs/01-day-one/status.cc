@@ -3,6 +3,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/course/algorithms/detect/heartbeater.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/01-day-one/demo.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -29,16 +30,10 @@ std::vector<std::string> view_of(const Nodes& nodes, NodeId asked) {
 Status ask_for_status(double loss, uint64_t seed) {
   Nodes nodes(
       {.seed = seed, .path = {.delay = sim::Delay::uniform(quickest, slowest), .loss = loss}});
-  for (const NodeId self : {first, second, third}) {
-    nodes.add(self, [](NodeId node, Now now) {
-      detect::HeartbeaterOptions options;
-      for (const NodeId peer : {first, second, third})
-        if (peer != node) options.peers.push_back(peer);
-      options.interval = beat;
-      options.detector = detect::Detector(detect::MissedHeartbeats{beat, beats_missed, slowest});
-      return detect::Heartbeater(options, now);
-    });
-  }
+  lab::add_nodes(nodes, 3, [](NodeId node, Now now) {
+    const detect::Detector detector(detect::MissedHeartbeats{beat, beats_missed, slowest});
+    return detect::Heartbeater({lab::node_ids(3, node), beat, detector}, now);
+  });
   // Just before the next heartbeat is due, when the last ones have arrived or never will.
   nodes.run_to(Instant{beat.ns * beats_before - 1});
   Status status;

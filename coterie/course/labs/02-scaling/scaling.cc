@@ -189,11 +189,7 @@ lab::Outcome run(const lab::Setup& setup) {
   if (found.even.handover == milliseconds(100))
     outcome.finding += " The course's formula agrees, but its text never says so.";
   outcome.answers = {answer_16(found), answer_queues(outcome), answer_from(outcome.rows.back())};
-  if (setup.story) {
-    Drawn drawn = draw_sharing(found.uneven, 16, mix_seed(setup.seed, 700));
-    outcome.story = std::move(drawn.run);
-    outcome.events = std::move(drawn.events);
-  }
+  if (setup.story) outcome.tell(draw_sharing(found.uneven, 16, mix_seed(setup.seed, 700)));
   return outcome;
 }
 

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -70,11 +71,9 @@ constexpr Duration way = {};
 
 Finished do_job(const Job& job, size_t machines, uint64_t runs, uint64_t seed) {
   sim::MessageSimulator<ScatterGather> simulator({seed, {sim::Delay::constant(way)}});
-  for (uint64_t id = 1; id <= machines; ++id) {
-    simulator.add(NodeId(id), [&](NodeId self, Now) {
-      return ScatterGather(self, machines, job, mix_seed(seed, self.value));
-    });
-  }
+  lab::add_nodes(simulator, machines, [&](NodeId self, Now) {
+    return ScatterGather(self, machines, job, mix_seed(seed, self.value));
+  });
   std::optional<Duration> slowest;
   simulator.on_effects([&](NodeId, const ScatterGather::Effects& out) {
     if (out.slowest) slowest = out.slowest;
@@ -117,7 +116,7 @@ double expected_s(const Job& job, size_t machines) {
   return handing_s + mean_s * sum * step / 3;
 }
 
-Drawn draw_sharing(const Job& job, size_t machines, uint64_t seed) {
+lab::Story draw_sharing(const Job& job, size_t machines, uint64_t seed) {
   // Here the way is seen, a fifth of a handover long.
   sim::MessageSimulator<ScatterGather> simulator({seed, {sim::Delay::constant(job.handover / 5)}});
   picture::RunRecorder story(machines);
@@ -126,13 +125,11 @@ Drawn draw_sharing(const Job& job, size_t machines, uint64_t seed) {
     return picture::MessageName{
         message.kind == ScatterGather::Message::Kind::part ? "part" : "result", "", true};
   });
-  for (uint64_t id = 1; id <= machines; ++id) {
-    simulator.add(NodeId(id), [&](NodeId self, Now) {
-      return ScatterGather(self, machines, job, mix_seed(seed, self.value));
-    });
-  }
+  lab::add_nodes(simulator, machines, [&](NodeId self, Now) {
+    return ScatterGather(self, machines, job, mix_seed(seed, self.value));
+  });
   constexpr auto role = picture::Standing::Role::other;
-  Drawn drawn;
+  lab::Story drawn;
   const auto tell = [&](NodeId node, std::string text) {
     drawn.events.push_back(
         {(simulator.now() - Instant{}).seconds(), static_cast<uint32_t>(node.value), text});

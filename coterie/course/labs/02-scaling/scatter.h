@@ -81,10 +81,6 @@ Finished do_job(const Job& job, size_t machines, uint64_t runs, uint64_t seed);
 double expected_s(const Job& job, size_t machines);
 
 // One job as a picture, and its moments in words.
-struct Drawn {
-  picture::Run run;
-  std::vector<lab::Event> events;
-};
-Drawn draw_sharing(const Job& job, size_t machines, uint64_t seed);
+lab::Story draw_sharing(const Job& job, size_t machines, uint64_t seed);
 
 }  // namespace coterie::labs::scale

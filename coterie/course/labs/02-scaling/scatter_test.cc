@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/02-scaling/course.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -51,9 +52,8 @@ TEST(Scatter, AllPartsTogetherAreTheWholeJob) {
   const Job job{nanoseconds(1'000'000'007), milliseconds(1), false};
   for (const size_t machines : {1, 2, 3, 7, 64}) {
     sim::MessageSimulator<ScatterGather> simulator({1, {sim::Delay::constant({})}});
-    for (uint64_t id = 1; id <= machines; ++id)
-      simulator.add(NodeId(id),
-                    [&](NodeId self, Now) { return ScatterGather(self, machines, job, 1); });
+    lab::add_nodes(simulator, machines,
+                   [&](NodeId self, Now) { return ScatterGather(self, machines, job, 1); });
     Duration given;
     bool done = false;
     simulator.on_effects([&](NodeId, const ScatterGather::Effects& out) {
@@ -72,7 +72,7 @@ TEST(Scatter, AllPartsTogetherAreTheWholeJob) {
 }
 
 TEST(Scatter, ThePictureShowsEachPartAndItsResult) {
-  const Drawn drawn = draw_sharing({seconds(10), milliseconds(100), true}, 16, 1);
+  const lab::Story drawn = draw_sharing({seconds(10), milliseconds(100), true}, 16, 1);
   EXPECT_EQ(drawn.run.messages.size(), 30u);
   EXPECT_EQ(drawn.run.standings.size(), 17u);  // each works once, and the first hands out
   EXPECT_EQ(drawn.events.size(), 2u);

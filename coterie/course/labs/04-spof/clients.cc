@@ -137,12 +137,7 @@ Told tell_outage(const RaftServiceOptions& options) {
     while (!condition()) {
       for (Client& client : clients) client.look(service);
       const Instant end = cluster.now() + glance;
-      cluster.run_until(
-          [&] {
-            story.look(cluster);
-            return false;
-          },
-          glance);
+      story.watch(cluster, glance);
       cluster.advance(end - cluster.now());
     }
   };

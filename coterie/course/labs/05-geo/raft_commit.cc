@@ -7,6 +7,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/course/lab_runner/raft_recorder.h"
+#include "coterie/course/lab_runner/raft_service.h"
 #include "coterie/course/labs/05-geo/world.h"
 #include "coterie/tools/raft_cluster/raft_cluster.h"
 
@@ -69,14 +70,7 @@ RaftCommit measure_commit(const std::vector<size_t>& replicas, double detour, ui
   raft::RaftCluster cluster(options);
   const NodeId leader(1);
   // Whoever is elected first hands over to the city that was asked for.
-  const bool leads = cluster.run_until(
-      [&] {
-        if (cluster.leader() && cluster.leader() != leader)
-          cluster.transfer(cluster.leader(), leader);
-        return cluster.leader() == leader && cluster.machine(leader).committed_in_term();
-      },
-      seconds(120));
-  COTERIE_ASSERT(leads);
+  lab::make_leader(cluster, leader);
   cluster.run_for(seconds(2));
   if (telling) telling->begin(cluster);
   const Instant began = cluster.now();

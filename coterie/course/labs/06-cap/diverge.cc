@@ -9,6 +9,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/random.h"
 #include "coterie/course/algorithms/replicate/replica.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/sim/message_simulator.h"
 
 namespace coterie::labs::split {
@@ -26,17 +27,15 @@ class Cut {
       : options_(options),
         random_(mix_seed(options.seed, 1)),
         simulator_({.seed = options.seed, .path = {.delay = sim::Delay::constant(one_way)}}) {
-    for (uint64_t id = 1; id <= 3; ++id) {
-      simulator_.add(NodeId(id), [this](NodeId self, Now now) {
-        replicate::Options replica;
-        replica.self = self;
-        replica.nodes = {alone, others[0], others[1]};
-        replica.quorums = {3, 1, 1};
-        replica.conflicts = options_.conflicts;
-        replica.retry_every = options_.retry;
-        return replicate::Replica(replica, now);
-      });
-    }
+    lab::add_nodes(simulator_, 3, [this](NodeId self, Now now) {
+      replicate::Options replica;
+      replica.self = self;
+      replica.nodes = {alone, others[0], others[1]};
+      replica.quorums = {3, 1, 1};
+      replica.conflicts = options_.conflicts;
+      replica.retry_every = options_.retry;
+      return replicate::Replica(replica, now);
+    });
     simulator_.on_effects([this](NodeId, const replicate::Replica::Effects& effects) {
       for (const replicate::Answer& answer : effects.answers) answer_ = answer;
     });

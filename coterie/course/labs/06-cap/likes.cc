@@ -5,6 +5,7 @@
 #include "coterie/course/algorithms/crdt/counters.h"
 #include "coterie/course/algorithms/crdt/registers.h"
 #include "coterie/course/algorithms/crdt/shared.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/sim/message_simulator.h"
 
 namespace coterie::labs::split {
@@ -24,11 +25,9 @@ uint64_t count_likes(uint64_t likes, uint64_t seed) {
   constexpr uint64_t replicas = 3;
   constexpr NodeId alone{1}, other{2};
   sim::MessageSimulator<Counter> simulator({.seed = seed});
-  for (uint64_t id = 1; id <= replicas; ++id) {
-    simulator.add(NodeId(id), [seed](NodeId self, Now now) {
-      return Counter({.self = self, .nodes = {NodeId(1), NodeId(2), NodeId(3)}, .seed = seed}, now);
-    });
-  }
+  lab::add_nodes(simulator, replicas, [seed](NodeId self, Now now) {
+    return Counter({.self = self, .nodes = {NodeId(1), NodeId(2), NodeId(3)}, .seed = seed}, now);
+  });
   simulator.partition({alone});
   for (uint64_t i = 0; i < likes; ++i) {
     for (const NodeId side : {alone, other}) {

@@ -7,6 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/random.h"
 #include "coterie/course/algorithms/replicate/replica.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/raft_cluster/raft_cluster.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -46,17 +47,15 @@ size_t refuse_when_halved(size_t replicas, bool own_memory, uint64_t seed) {
 lab::Share fresh_reads(const quorum::ReadWrite& sizes, uint64_t reads, uint64_t seed) {
   sim::MessageSimulator<replicate::Replica> simulator({.seed = seed});
   replicate::Options options;
-  for (uint64_t id = 1; id <= sizes.n; ++id) options.nodes.emplace_back(id);
+  options.nodes = lab::node_ids(sizes.n);
   options.quorums = sizes;
   options.expanding = false;  // who need not answer is not asked, and hears of it later
   options.read_repair = false;
   options.seed = seed;
-  for (const NodeId id : options.nodes) {
-    simulator.add(id, [options](NodeId self, Now now) mutable {
-      options.self = self;
-      return replicate::Replica(options, now);
-    });
-  }
+  lab::add_nodes(simulator, sizes.n, [options](NodeId self, Now now) mutable {
+    options.self = self;
+    return replicate::Replica(options, now);
+  });
   std::vector<std::string> found;
   bool answered = false;
   simulator.on_effects([&](NodeId, const replicate::Replica::Effects& effects) {

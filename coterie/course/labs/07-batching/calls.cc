@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/base/assert.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/sim/message_simulator.h"
 
 namespace coterie::labs::batch {
@@ -40,21 +41,12 @@ void Caller::step(Input&& input, Now now, Effects& out) {
     out.messages.push_back({works_[next_].from, {Message::Kind::answer, works_[next_].items}});
 }
 
-namespace {
-
-using Calls = sim::MessageSimulator<Caller>;
-
-void add_nodes(Calls& simulator, size_t nodes, const CallCost& cost) {
-  const NodeId server(nodes);
-  for (uint64_t id = 1; id <= nodes; ++id)
-    simulator.add(NodeId(id), [=](NodeId, Now) { return Caller(server, cost); });
-}
-
-}  // namespace
+namespace {}  // namespace
 
 Duration time_of(const Wanted& wanted, const CallCost& cost) {
-  Calls simulator({1, {sim::Delay::constant(cost.way)}});
-  add_nodes(simulator, 2, cost);
+  sim::MessageSimulator<Caller> simulator({1, {sim::Delay::constant(cost.way)}});
+  const NodeId server(2);
+  lab::add_nodes(simulator, 2, [=](NodeId, Now) { return Caller(server, cost); });
   bool done = false;
   simulator.on_effects([&](NodeId, const Caller::Effects& out) { done |= out.done; });
   simulator.input(NodeId(1), Caller::Begin{wanted});

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/course/lab_runner/simulation.h"
+
 namespace coterie::labs::batch {
 
 namespace {
@@ -67,16 +69,9 @@ picture::Run tell_batches(const Cost& cost, double real_rate, uint64_t seed) {
   for (const Batch& batch : natural) {
     for (const double came_s : batch.came_s) {
       request += 1;
-      for (uint32_t node = door + 1; node <= run.nodes.size(); ++node) {
-        picture::Message message;
-        message.number = run.messages.size() + 1;
-        message.from = door, message.to = node;
-        message.sent_ns = message.ended_ns = ns(came_s);
-        message.routine = true;
-        message.kind = "request";
-        message.text = std::to_string(request);
-        run.messages.push_back(std::move(message));
-      }
+      const picture::Span at{ns(came_s), ns(came_s)};
+      for (uint32_t node = door + 1; node <= run.nodes.size(); ++node)
+        lab::add_message(run, door, node, at, "request", std::to_string(request)).routine = true;
     }
   }
   for (const picture::Standing& one : run.standings)

@@ -2,6 +2,7 @@
 #include "coterie/course/labs/08-lost-update/calls.h"
 
 #include "coterie/base/assert.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/08-lost-update/host.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -21,16 +22,14 @@ Host::View view_for(OnSilence what) {
 
 Calls call_store(double loss, OnSilence what, uint64_t views, uint64_t seed, bool answers_arrive) {
   sim::MessageSimulator<Host> simulator({seed, {sim::Delay::constant(milliseconds(1)), loss}});
-  for (const NodeId id : {store_id, server}) {
-    simulator.add(id, [&](NodeId self, Now now) {
-      HostOptions options;
-      options.self = self;
-      options.seed = seed;
-      options.policy.attempts = 1'000'000;  // as many as it takes
-      options.policy.attempt_timeout = milliseconds(10);
-      return Host(options, now);
-    });
-  }
+  lab::add_nodes(simulator, 2, [&](NodeId self, Now now) {
+    HostOptions options;
+    options.self = self;
+    options.seed = seed;
+    options.policy.attempts = 1'000'000;  // as many as it takes
+    options.policy.attempt_timeout = milliseconds(10);
+    return Host(options, now);
+  });
   if (answers_arrive) simulator.set_path(store_id, server, {sim::Delay::constant(milliseconds(1))});
   std::optional<guard::Outcome> outcome;
   simulator.on_effects([&](NodeId, const Host::Effects& out) {

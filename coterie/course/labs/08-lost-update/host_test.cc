@@ -87,7 +87,7 @@ TEST(SafeIncrement, LeavesTheCallersCounterAlone) {
 }
 
 TEST(Story, TellsOfALossADoubleAndACure) {
-  const Told told = tell_views(true);
+  const lab::Story told = tell_views(true);
   ASSERT_EQ(told.events.size(), 3u);
   EXPECT_EQ(told.events[2].text, "asked twice, known: counted once");
   EXPECT_EQ(told.run.messages.size(), 16u);

@@ -242,11 +242,8 @@ lab::Outcome run(const lab::Setup& setup) {
   if (setup.story && setup.settings.is("story", "leader")) {
     outcome.story =
         ask_two_leaders(!setup.breaks("naive-retry"), mix_seed(setup.seed, 104), true).story;
-  } else if (setup.story) {
-    Told told = tell_views(!setup.breaks("naive-retry"));
-    outcome.story = std::move(told.run);
-    outcome.events = std::move(told.events);
-  }
+  } else if (setup.story)
+    outcome.tell(tell_views(!setup.breaks("naive-retry")));
   const double lost = outcome.row("lost by GET, add one, SET").measured;
   outcome.finding = fmt::format(
       "When {} server{} read the counter, add one and write it back, {} % of the views are lost. "

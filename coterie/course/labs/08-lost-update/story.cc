@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/08-lost-update/host.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -16,16 +17,14 @@ constexpr Duration way = milliseconds(100);
 
 }  // namespace
 
-Told tell_views(bool numbered) {
+lab::Story tell_views(bool numbered) {
   sim::MessageSimulator<Host> simulator({1, {sim::Delay::constant(way)}});
-  for (const NodeId id : {store_id, ann, ben}) {
-    simulator.add(id, [](NodeId self, Now now) {
-      HostOptions options;
-      options.self = self;
-      options.policy = {guard::Jitter::none, milliseconds(50), seconds(1), 5, milliseconds(400)};
-      return Host(options, now);
-    });
-  }
+  lab::add_nodes(simulator, 3, [](NodeId self, Now now) {
+    HostOptions options;
+    options.self = self;
+    options.policy = {guard::Jitter::none, milliseconds(50), seconds(1), 5, milliseconds(400)};
+    return Host(options, now);
+  });
   picture::RunRecorder story(3);
   picture::record(simulator, story, [](const Host::Message& message) {
     if (!message.answer) return picture::MessageName{"request", message.command.text()};
@@ -33,7 +32,7 @@ Told tell_views(bool numbered) {
     return picture::MessageName{"answer", set ? "OK" : std::to_string(*message.answer)};
   });
   story.name(store_id, "store"), story.name(ann, "server A"), story.name(ben, "server B");
-  Told told;
+  lab::Story told;
   uint64_t views = 0;
   int64_t shown = 0;
   simulator.on_effects([&](NodeId node, const Host::Effects&) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/sim/message_simulator.h"
 
 namespace coterie::labs::lost {
@@ -14,20 +15,18 @@ sim::Delay way_of(Duration trip) { return sim::Delay::exponential(trip / 4, trip
 
 void add_hosts(sim::MessageSimulator<Host>& simulator, const Site& site, Duration lasting,
                uint64_t seed) {
-  for (uint64_t id = 1; id <= site.servers + 1; ++id) {
-    simulator.add(NodeId(id), [&](NodeId self, Now now) {
-      HostOptions options;
-      options.self = self;
-      options.views_per_s = site.rate;
-      options.lasting = lasting;
-      options.way = site.way;
-      options.locked = site.locked;
-      options.tries_once = site.tries_once;
-      options.policy.attempt_timeout = seconds(3600);  // nothing is lost here
-      options.seed = seed;
-      return Host(options, now);
-    });
-  }
+  lab::add_nodes(simulator, site.servers + 1, [&](NodeId self, Now now) {
+    HostOptions options;
+    options.self = self;
+    options.views_per_s = site.rate;
+    options.lasting = lasting;
+    options.way = site.way;
+    options.locked = site.locked;
+    options.tries_once = site.tries_once;
+    options.policy.attempt_timeout = seconds(3600);  // nothing is lost here
+    options.seed = seed;
+    return Host(options, now);
+  });
 }
 
 Duration from_seconds(double seconds) { return {static_cast<int64_t>(seconds * 1e9)}; }
@@ -87,11 +86,9 @@ uint64_t count_at_once(uint64_t servers, Way way, bool in_turn) {
   add_hosts(simulator, {servers, 0, milliseconds(1), way}, {}, 1);
   for (uint64_t id = 2; id <= servers + 1; ++id) {
     simulator.input(NodeId(id), Host::View{way});
-    while (in_turn && simulator.step()) {
-    }
+    if (in_turn) lab::run_until_idle(simulator);
   }
-  while (simulator.step()) {
-  }
+  lab::run_until_idle(simulator);
   return static_cast<uint64_t>(simulator.machine(store_id).count());
 }
 

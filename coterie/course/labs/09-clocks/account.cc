@@ -69,10 +69,10 @@ Remains delete_account(const Deletion& deletion) {
   return remains;
 }
 
-Told tell_deletion(const Deletion& deletion) {
+lab::Story tell_deletion(const Deletion& deletion) {
   sim::MessageSimulator<Site> simulator(options_of(deletion));
   picture::RunRecorder story(3);
-  Told told;
+  lab::Story told;
   picture::record(simulator, story, [](const Site::Message& message) {
     const std::string what = message.stamps.lamport.node == london ? "deleted" : "changed";
     return picture::MessageName{what, what + " " + clock_text(message.stamps.wall)};

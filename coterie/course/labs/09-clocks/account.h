@@ -30,11 +30,7 @@ struct Remains {
 Remains delete_account(const Deletion& deletion);
 
 // The same as a picture, with what happened in words.
-struct Told {
-  picture::Run run;
-  std::vector<lab::Event> events;
-};
-Told tell_deletion(const Deletion& deletion);
+lab::Story tell_deletion(const Deletion& deletion);
 
 // New York writes one key again and again, London once, with a clock that is behind: how often is
 // London's write lost though it was the last? REQUIRES: `skew` in whole milliseconds

@@ -35,7 +35,7 @@ TEST(DeletedAccount, IsAConflictWhenLondonHasNotSeenTheChange) {
 }
 
 TEST(DeletedAccount, IsToldAsItHappens) {
-  const Told told = tell_deletion(deletion(seconds(5), seconds(3)));
+  const lab::Story told = tell_deletion(deletion(seconds(5), seconds(3)));
   ASSERT_EQ(told.events.size(), 5u);
   EXPECT_EQ(told.events[0].text, "New York changes the account at 10:00:00.000 by its clock");
   EXPECT_EQ(told.events[1].text, "London deletes the account at 09:59:58.000 by its clock");

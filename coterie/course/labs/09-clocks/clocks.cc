@@ -73,9 +73,7 @@ void add_account(const lab::Setup& setup, lab::Outcome& outcome) {
     if (setup.breaks("course-compare") || setup.settings.is("scene", "stamps")) {
       outcome.story = tell_stamps(setup.breaks("course-compare"));
     } else {
-      Told told = tell_deletion(deletion);
-      outcome.story = std::move(told.run);
-      outcome.events = std::move(told.events);
+      outcome.tell(tell_deletion(deletion));
     }
   }
   const uint64_t risen = skew > deletion.later ? 3 : 0;

@@ -6,6 +6,7 @@
 
 #include "coterie/course/algorithms/clock/marzullo.h"
 #include "coterie/course/algorithms/clock/offset.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/09-clocks/asker.h"
 #include "coterie/course/labs/09-clocks/wall_time.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -17,8 +18,7 @@ namespace {
 constexpr NodeId first{1}, second{2};
 
 void add_nodes(sim::MessageSimulator<Asker>& simulator, uint64_t count) {
-  for (uint64_t id = 1; id <= count; ++id)
-    simulator.add(NodeId(id), [](NodeId, Now) { return Asker(); });
+  lab::add_nodes(simulator, count, [](NodeId, Now) { return Asker(); });
 }
 
 }  // namespace
@@ -39,8 +39,7 @@ lab::Sample offset_errors_ms(Duration mean_way, Duration detour, uint64_t estima
   for (uint64_t estimate = 0; estimate < estimates; ++estimate) {
     for (size_t question = 0; question < clock::OffsetFilter::kept; ++question) {
       simulator.input(first, Asker::Ask{second});
-      while (simulator.step()) {
-      }
+      lab::run_until_idle(simulator);
     }
     const clock::OffsetEstimate best = *filter.best(simulator.clock(first).monotonic);
     errors_ms.add((best.offset - truth).seconds() * 1000);
@@ -71,8 +70,7 @@ Liar ask_with_liar(Duration mean_way, Duration wrong, size_t liars, uint64_t tim
     intervals.clear();
     sum = {};
     for (uint64_t id = 2; id <= 1 + clocks; ++id) simulator.input(first, Asker::Ask{NodeId(id)});
-    while (simulator.step()) {
-    }
+    lab::run_until_idle(simulator);
     liar.average_ms.add(sum.seconds() * 1000 / clocks);
     const auto interval = clock::tolerate(intervals, liars);
     liar.interval_missed += interval && interval->contains({}) ? 0 : 1;
@@ -103,8 +101,7 @@ Duration worst_agreement(uint64_t nodes, Duration least, Duration spread) {
     for (uint64_t other = 1; other <= nodes; ++other)
       if (other != id) simulator.input(NodeId(id), Asker::Ask{NodeId(other)});
   }
-  while (simulator.step()) {
-  }
+  lab::run_until_idle(simulator);
   std::vector<Instant> set;
   set.reserve(nodes);
   for (uint64_t id = 1; id <= nodes; ++id)

@@ -4,6 +4,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/random.h"
 #include "coterie/course/algorithms/clock/happened_before.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/09-clocks/course.h"
 #include "coterie/course/labs/09-clocks/site.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -38,8 +39,7 @@ std::vector<Site::Happened> happenings(const Talk& talk, uint64_t seed) {
       });
     }
   }
-  while (simulator.step()) {
-  }
+  lab::run_until_idle(simulator);
   return all;
 }
 

@@ -2,6 +2,7 @@
 #include "coterie/course/labs/09-clocks/wall_time.h"
 
 #include "coterie/base/random.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/09-clocks/asker.h"
 #include "coterie/server/log_time/log_time.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -32,8 +33,7 @@ Early early_arrivals(Duration mean_way, Duration skew, uint64_t messages, uint64
   });
   for (uint64_t message = 0; message < messages; ++message) {
     simulator.input(first, Asker::Ask{second});
-    while (simulator.step()) {
-    }
+    lab::run_until_idle(simulator);
   }
   return early;
 }

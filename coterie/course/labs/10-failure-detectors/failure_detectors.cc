@@ -288,11 +288,8 @@ lab::Outcome run(const lab::Setup& setup) {
   add_group(setup, group, outcome.rows);
 
   outcome.answers = answers();
-  if (setup.story) {
-    Told told = tell_slow_or_dead(here.timeout, here.mean_delay, mix_seed(setup.seed, 9));
-    outcome.story = std::move(told.run);
-    outcome.events = std::move(told.events);
-  }
+  if (setup.story)
+    outcome.tell(tell_slow_or_dead(here.timeout, here.mean_delay, mix_seed(setup.seed, 9)));
   return outcome;
 }
 

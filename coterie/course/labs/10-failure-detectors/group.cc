@@ -7,6 +7,7 @@
 #include "coterie/base/random.h"
 #include "coterie/course/algorithms/detect/group/swim_group.h"
 #include "coterie/course/algorithms/detect/heartbeater.h"
+#include "coterie/course/lab_runner/simulation.h"
 
 namespace coterie::labs {
 
@@ -90,14 +91,9 @@ lab::Moments expected_cost(const Group& group) {
 
 double heartbeats_of_member(size_t members, uint64_t intervals) {
   sim::MessageSimulator<detect::Heartbeater> simulator({});
-  for (uint64_t id = 1; id <= members; ++id) {
-    simulator.add(NodeId(id), [members](NodeId self, Now now) {
-      detect::HeartbeaterOptions options;
-      for (uint64_t peer = 1; peer <= members; ++peer)
-        if (NodeId(peer) != self) options.peers.emplace_back(peer);
-      return detect::Heartbeater(options, now);
-    });
-  }
+  lab::add_nodes(simulator, members, [members](NodeId self, Now now) {
+    return detect::Heartbeater({.peers = lab::node_ids(members, self)}, now);
+  });
   // The first beat is at the start.
   simulator.run_for(seconds(1) * static_cast<int64_t>(intervals) - nanoseconds(1));
   return static_cast<double>(simulator.sent()) /

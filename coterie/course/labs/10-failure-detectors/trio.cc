@@ -10,6 +10,7 @@
 
 #include "coterie/course/algorithms/detect/group/swim_group.h"
 #include "coterie/course/algorithms/detect/heartbeater.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/10-failure-detectors/course.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -26,16 +27,9 @@ constexpr NodeId first{1}, second{2}, third{3};
 constexpr Duration usual_delay = milliseconds(20);
 
 void add_nodes(Trio& simulator, const detect::Detector& detector) {
-  for (const NodeId node : {first, second, third}) {
-    simulator.add(node, [detector](NodeId self, Now now) {
-      detect::HeartbeaterOptions options;
-      for (const NodeId peer : {first, second, third})
-        if (peer != self) options.peers.push_back(peer);
-      options.interval = interval;
-      options.detector = detector;
-      return Heartbeater(options, now);
-    });
-  }
+  lab::add_nodes(simulator, 3, [detector](NodeId self, Now now) {
+    return Heartbeater({lab::node_ids(3, self), interval, detector}, now);
+  });
 }
 
 }  // namespace
@@ -88,7 +82,7 @@ OneWay cut_one_way(bool alone) {
 }
 
 // The one in the middle watches; only what it hears is drawn.
-Told tell_slow_or_dead(Duration timeout, Duration mean_delay, uint64_t seed) {
+lab::Story tell_slow_or_dead(Duration timeout, Duration mean_delay, uint64_t seed) {
   constexpr NodeId slow = first, watcher = second, dead = third;
   Trio simulator({seed, {sim::Delay::exponential({}, mean_delay)}});
   add_nodes(simulator, detect::Detector(detect::FixedTimeout{timeout}));
@@ -100,7 +94,7 @@ Told tell_slow_or_dead(Duration timeout, Duration mean_delay, uint64_t seed) {
     const picture::MessageName words{"heartbeat", fmt::format("{}", heartbeat->sequence)};
     story.observe(event, &words);
   });
-  Told told;
+  lab::Story told;
   const auto tell = [&](NodeId node, std::string text) {
     told.events.push_back({(simulator.now() - Instant{}).seconds(),
                            static_cast<uint32_t>(node.value), std::move(text)});

@@ -32,10 +32,6 @@ OneWay cut_one_way(bool alone);  // nobody is asked
 
 // One node hangs, another one fails at the same moment, and the first has a fixed timeout. Nothing
 // is lost, so that only the two causes differ.
-struct Told {
-  picture::Run run;
-  std::vector<lab::Event> events;
-};
-Told tell_slow_or_dead(Duration timeout, Duration mean_delay, uint64_t seed);
+lab::Story tell_slow_or_dead(Duration timeout, Duration mean_delay, uint64_t seed);
 
 }  // namespace coterie::labs

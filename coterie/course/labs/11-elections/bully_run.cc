@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/tools/picture/layout.h"
+#include "coterie/course/lab_runner/simulation.h"
 
 namespace coterie::labs {
 
@@ -18,13 +18,11 @@ void found(BullySimulator& simulator, size_t nodes) {
   elect::BullyOptions quiet;
   quiet.heartbeat_interval = {};
   quiet.stand_at_start = false;
-  for (uint64_t i = 1; i <= nodes; ++i) quiet.nodes.emplace_back(i);
-  for (const NodeId id : quiet.nodes) {
-    simulator.add(id, [quiet](NodeId self, Now now) mutable {
-      quiet.self = self;
-      return Bully(quiet, now);
-    });
-  }
+  quiet.nodes = lab::node_ids(nodes);
+  lab::add_nodes(simulator, nodes, [quiet](NodeId self, Now now) mutable {
+    quiet.self = self;
+    return Bully(quiet, now);
+  });
   simulator.input(NodeId(1), elect::StandForElection{});
   simulator.run_for(seconds(1));
   COTERIE_ASSERT(simulator.machine(NodeId(nodes)).leads());
@@ -66,9 +64,7 @@ picture::Run tell_bully(size_t nodes) {
   story.note(simulator.now(), NodeId(1), "notices");
   simulator.input(NodeId(1), elect::SuspectLeader{});
   simulator.run_until(look, milliseconds(180));
-  picture::Run run = story.finish(simulator.now());
-  run.span.start_ns = begin.ns;
-  picture::begin_at_zero(run);
+  picture::Run run = lab::finish_since(story, begin, simulator.now());
   run.title = fmt::format(
       "The bully: each challenged node challenges all higher ones. After {} messages all know that "
       "{} leads.",

@@ -7,8 +7,9 @@
 #include "coterie/base/assert.h"
 #include "coterie/course/algorithms/elect/bully.h"
 #include "coterie/course/lab_runner/raft_recorder.h"
+#include "coterie/course/lab_runner/raft_service.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/11-elections/bully_run.h"
-#include "coterie/tools/picture/layout.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/raft_cluster/raft_cluster.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -51,13 +52,11 @@ UnderCut bully_under_cut(size_t nodes, bool watched, bool whole) {
   elect::BullyOptions options;
   options.delay_max = delay * 2;
   options.heartbeat_interval = heartbeats;
-  for (uint64_t i = 1; i <= nodes; ++i) options.nodes.emplace_back(i);
-  for (const NodeId id : options.nodes) {
-    simulator.add(id, [options](NodeId self, Now now) mutable {
-      options.self = self;
-      return Bully(options, now);
-    });
-  }
+  options.nodes = lab::node_ids(nodes);
+  lab::add_nodes(simulator, nodes, [options](NodeId self, Now now) mutable {
+    options.self = self;
+    return Bully(options, now);
+  });
   simulator.run_for(settles_within(options));
   const Instant begin = simulator.now();
   COTERIE_ASSERT(simulator.machine(NodeId(nodes)).leads());
@@ -87,9 +86,7 @@ UnderCut bully_under_cut(size_t nodes, bool watched, bool whole) {
   story.heal(simulator.now());
   run_to(cut_end);
   if (!watched) return result;
-  result.story = story.finish(simulator.now());
-  result.story->span.start_ns = begin.ns;
-  picture::begin_at_zero(*result.story);
+  result.story = lab::finish_since(story, begin, simulator.now());
   result.story->title = "The bully: each side of the cut has a highest node, and both lead.";
   return result;
 }
@@ -104,18 +101,7 @@ UnderCut raft_under_cut(size_t nodes, uint64_t seed, bool watched) {
   options.watched = false;  // what comes out is judged by the lab
   lab::RaftRecorder story(options);
   raft::RaftCluster cluster(options);
-  const NodeId highest(nodes);
-  const auto highest_leads = [&] {
-    return cluster.leader() == highest && cluster.machine(highest).committed_in_term();
-  };
-  const bool led = cluster.run_until(
-      [&] {
-        if (cluster.leader() && cluster.leader() != highest)
-          cluster.transfer(cluster.leader(), highest);
-        return highest_leads();
-      },
-      seconds(60));
-  COTERIE_ASSERT(led);
+  lab::make_leader(cluster, NodeId(nodes));
   cluster.run_for(seconds(1));
 
   UnderCut result;

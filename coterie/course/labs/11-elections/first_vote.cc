@@ -5,6 +5,7 @@
 
 #include "coterie/course/algorithms/elect/course_vote.h"
 #include "coterie/course/algorithms/quorum/chance.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/11-elections/vote_run.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -19,18 +20,15 @@ FirstVote first_vote(size_t nodes, Duration spread, uint64_t seed, Duration dela
     for (const auto& outgoing : effects.messages)
       if (outgoing.message.kind == elect::CourseMessage::Kind::request) stood.insert(node);
   });
-  for (uint64_t i = 1; i <= nodes; ++i) {
-    simulator.add(NodeId(i), [=](NodeId node, Now now) {
-      elect::CourseOptions options;
-      options.self = node;
-      options.nodes = nodes;
-      options.seed = seed;
-      options.mistakes = elect::no_mistakes;
-      options.election_timeout_min = paper_timeout;
-      options.election_timeout_max = paper_timeout + spread;
-      return CourseElection(options, now);
-    });
-  }
+  lab::add_nodes(simulator, nodes, [=](NodeId node, Now now) {
+    return CourseElection({.self = node,
+                           .nodes = nodes,
+                           .seed = seed,
+                           .mistakes = elect::no_mistakes,
+                           .election_timeout_min = paper_timeout,
+                           .election_timeout_max = paper_timeout + spread},
+                          now);
+  });
   simulator.crash(NodeId(nodes));
   simulator.run_until([&stood] { return !stood.empty(); }, paper_timeout * 2 + spread);
   simulator.run_for(delay * 4);  // a second try begins later

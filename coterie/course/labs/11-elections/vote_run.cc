@@ -6,6 +6,7 @@
 #include <set>
 
 #include "coterie/base/random.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/sim/message_simulator.h"
 
 namespace coterie::labs {
@@ -74,17 +75,15 @@ Reigns elect_again(const elect::CourseMistakes& mistakes, uint64_t seed) {
     if (effects.leads) leaders[*effects.leads].insert(node);
   });
   std::map<NodeId, uint64_t> lives;
-  for (uint64_t i = 1; i <= nodes; ++i) {
-    simulator.add(NodeId(i), [&, seed](NodeId node, Now now) {
-      CourseOptions options;
-      options.self = node;
-      options.nodes = nodes;
-      options.seed = mix_seed(seed, 100 * ++lives[node] + node.value);
-      options.mistakes = mistakes;
-      options.kept = kept[node];
-      return CourseElection(options, now);
-    });
-  }
+  lab::add_nodes(simulator, nodes, [&, seed](NodeId node, Now now) {
+    CourseOptions options;
+    options.self = node;
+    options.nodes = nodes;
+    options.seed = mix_seed(seed, 100 * ++lives[node] + node.value);
+    options.mistakes = mistakes;
+    options.kept = kept[node];
+    return CourseElection(options, now);
+  });
   // Restarts while votes are being given: a power cut that comes and goes.
   Random random(mix_seed(seed, 1));
   for (int restart = 0; restart < 40; ++restart) {

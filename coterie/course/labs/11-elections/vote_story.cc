@@ -9,6 +9,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/course/algorithms/elect/course_vote.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/11-elections/first_vote.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -98,19 +99,17 @@ picture::Run tell_split_vote(size_t nodes, Duration spread, uint64_t seed) {
   const Duration one_round = least + spread + first_vote_delay * 2;
   for (uint64_t i = 0;; ++i) {
     Watched election(nodes, mix_seed(seed, i));
-    for (uint64_t id = 1; id <= nodes; ++id) {
-      election.simulator.add(NodeId(id), [=](NodeId node, Now now) {
-        elect::CourseOptions options;
-        options.self = node;
-        options.nodes = nodes;
-        options.seed = mix_seed(seed, i);
-        options.mistakes = elect::no_mistakes;
-        options.heartbeat_interval = milliseconds(50);
-        options.election_timeout_min = least;
-        options.election_timeout_max = least + spread;
-        return CourseElection(options, now);
-      });
-    }
+    lab::add_nodes(election.simulator, nodes, [=](NodeId node, Now now) {
+      elect::CourseOptions options;
+      options.self = node;
+      options.nodes = nodes;
+      options.seed = mix_seed(seed, i);
+      options.mistakes = elect::no_mistakes;
+      options.heartbeat_interval = milliseconds(50);
+      options.election_timeout_min = least;
+      options.election_timeout_max = least + spread;
+      return CourseElection(options, now);
+    });
     election.simulator.crash(NodeId(nodes));
     const bool at_once = election.run(one_round, true);
     // As few as can split the vote are the easiest to follow: three of five.

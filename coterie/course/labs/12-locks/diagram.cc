@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 
 namespace coterie::labs {
@@ -97,19 +98,14 @@ class Telling {
     say(whom, who, at + way, std::move(answer), "answer");
   }
   void say(Lane from, Lane to, double at, std::string text, std::string kind) {
-    picture::Message message;
-    message.number = ++messages_;
-    message.from = from, message.to = to;
-    message.sent_ns = when(at).ns, message.ended_ns = when(at + way).ns;
-    message.kind = std::move(kind), message.text = std::move(text);
-    story_.run().messages.push_back(std::move(message));
+    lab::add_message(story_.run(), from, to, {when(at).ns, when(at + way).ns}, std::move(kind),
+                     std::move(text));
   }
 
   Turn turn_;
   std::string lease_;
   lab::Store store_;
   picture::RunRecorder story_{4};
-  uint64_t messages_ = 0;
 };
 
 }  // namespace

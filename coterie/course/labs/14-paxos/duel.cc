@@ -11,6 +11,7 @@
 
 #include "coterie/base/majority.h"
 #include "coterie/course/algorithms/paxos/single_decree.h"
+#include "coterie/course/lab_runner/simulation.h"
 
 namespace coterie::labs::consensus {
 
@@ -44,13 +45,11 @@ picture::MessageName name_message(const DecreeMessage& message) {
 // Returns the duel, and when it was over.
 std::pair<Duel, Instant> run(const Given& given, uint64_t seed, picture::RunRecorder* recorder) {
   sim::MessageSimulator<Node> simulator({seed, {sim::Delay::constant(given.delay)}});
-  for (uint64_t i = 1; i <= given.nodes; ++i) {
-    simulator.add(NodeId(i), [&](NodeId node, Now) {
-      return Node{SingleDecree({node, given.nodes, mix_seed(seed, node.value), given.timeout,
-                                given.backoff}),
-                  given.own_value};
-    });
-  }
+  lab::add_nodes(simulator, given.nodes, [&](NodeId node, Now) {
+    return Node{
+        SingleDecree({node, given.nodes, mix_seed(seed, node.value), given.timeout, given.backoff}),
+        given.own_value};
+  });
   Duel result;
   uint64_t round = 0;
   std::map<paxos::Ballot, size_t> acceptances;

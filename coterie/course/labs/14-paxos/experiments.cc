@@ -8,16 +8,15 @@
 #include "coterie/base/majority.h"
 #include "coterie/base/random.h"
 #include "coterie/course/lab_runner/number_text.h"
-#include "coterie/tools/picture/layout.h"
+#include "coterie/course/lab_runner/simulation.h"
 
 namespace coterie::labs::consensus {
 
 namespace {
 
 std::set<NodeId> first_nodes(size_t count) {
-  std::set<NodeId> nodes;
-  for (uint64_t i = 1; i <= count; ++i) nodes.insert(NodeId(i));
-  return nodes;
+  const std::vector<NodeId> nodes = lab::node_ids(count);
+  return {nodes.begin(), nodes.end()};
 }
 
 bool commit_command(Group& group, const Given& given) {
@@ -127,9 +126,7 @@ picture::Run side_by_side(const Given& given, uint64_t seed) {
     end = std::max(end, group.now() + given.delay * 3);
   }
   for (const auto& group : groups) group->run_for(end - group->now());
-  picture::Run run = recorder.finish(end);
-  run.span.start_ns = start.ns;
-  picture::begin_at_zero(run);
+  picture::Run run = lab::finish_since(recorder, start, end);
   run.omissions.push_back({"messages to dead nodes"});
   run.title =
       "Three groups, one fault: a command, the leader's death, a long wait, another command";

@@ -14,6 +14,7 @@
 #include "coterie/course/algorithms/paxos/multi_paxos.h"
 #include "coterie/course/algorithms/raft_member/group_member.h"
 #include "coterie/course/algorithms/viewstamped/replica.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/trial/frame_summary.h"
 
 namespace coterie::labs::consensus {
@@ -95,9 +96,7 @@ struct RaftDriver {
     options.election_timeout_min = given.timeout;
     options.election_timeout_max = given.timeout * 2;
     options.commit_notice_delay = seconds(3600);  // the next message tells, as in the other two
-    std::vector<NodeId> members;
-    for (NodeId id(1); id.value <= given.nodes; id = id.next()) members.push_back(id);
-    return {options, members, disk, now};
+    return {options, lab::node_ids(given.nodes), disk, now};
   }
   static size_t store(const Machine::Effects& out, Disk& disk) {
     disk.store(out.writes);
@@ -128,12 +127,10 @@ class GroupOf final : public Group {
   GroupOf(const Given& given, uint64_t seed)
       : given_(given), simulator_({seed, {sim::Delay::constant(given.delay)}}) {
     simulator_.on_effects([this](NodeId node, const auto& out) { observe(node, out); });
-    for (uint64_t i = 1; i <= given.nodes; ++i) {
-      simulator_.add(NodeId(i), [this, seed](NodeId node, Now now) {
-        const uint64_t stream = given_.same_seed ? 0 : ++starts_;
-        return Driver::start(given_, node, mix_seed(seed, stream), disks_[node], now);
-      });
-    }
+    lab::add_nodes(simulator_, given.nodes, [this, seed](NodeId node, Now now) {
+      const uint64_t stream = given_.same_seed ? 0 : ++starts_;
+      return Driver::start(given_, node, mix_seed(seed, stream), disks_[node], now);
+    });
     run_phase_one(NodeId(1));
     simulator_.run_to(Instant() + given.timeout / 2);
   }

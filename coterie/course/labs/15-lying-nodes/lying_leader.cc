@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "coterie/course/algorithms/raft_member/group_member.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/sim/message_simulator.h"
 
 namespace coterie::labs::byzantine {
@@ -33,10 +34,10 @@ struct Node : raft::GroupMember {
 
 size_t versions_under_raft(size_t nodes) {
   sim::MessageSimulator<Node> simulator({.seed = 1});
-  std::vector<NodeId> members;
-  for (NodeId id(1); id.value <= nodes; id = id.next()) members.push_back(id);
-  for (const NodeId member : members)
-    simulator.add(member, [&](NodeId node, Now now) { return Node{{{node, members}, {}, now}}; });
+  const std::vector<NodeId> members = lab::node_ids(nodes);
+  lab::add_nodes(simulator, nodes, [&](NodeId node, Now now) {
+    return Node{{{node, members}, {}, now}};
+  });
   std::set<std::string> versions;
   simulator.on_effects([&](NodeId node, const Node::Effects& out) {
     for (const Payload& command : out.committed)

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "coterie/client/balance/health_checker.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -84,15 +85,8 @@ picture::Run draw_requests(Options options, uint64_t seed) {
   uint64_t lane = 0;
   for (const char* name : {"balancer", "slow", "fast 1", "fast 2"})
     story.name(NodeId(++lane), name);
-  picture::Message message;
   const auto draw = [&](uint64_t from, uint64_t to, Instant at, const char* kind, uint32_t number) {
-    message.number += 1;
-    message.from = static_cast<uint32_t>(from);
-    message.to = static_cast<uint32_t>(to);
-    message.sent_ns = message.ended_ns = at.ns;
-    message.kind = kind;
-    message.text = fmt::format("#{}", number);
-    story.add(message);
+    lab::add_message(story.run(), from, to, {at.ns, at.ns}, kind, fmt::format("#{}", number));
   };
 
   std::map<NodeId, std::map<Instant, int>> changes;  // of the requests at each lane

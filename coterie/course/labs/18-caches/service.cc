@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "coterie/tools/picture/layout.h"
+#include "coterie/course/lab_runner/simulation.h"
 
 namespace coterie::labs::caching {
 
@@ -95,10 +95,8 @@ void Service::draw_values() {
 }
 
 picture::Run Service::finish(std::string title) {
-  picture::Run run = recorder_->finish(now());
+  picture::Run run = lab::finish_since(*recorder_, watched_since_, now());
   run.title = std::move(title);
-  run.span.start_ns = watched_since_.ns;
-  picture::begin_at_zero(run);
   return run;
 }
 

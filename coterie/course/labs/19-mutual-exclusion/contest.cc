@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "coterie/course/algorithms/exclusion/request_sets.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 
 namespace coterie::labs::critical_section {
@@ -119,9 +120,7 @@ Group::Group(Design chosen, uint64_t nodes, const LockMistakes& mistakes)
     }
     return;
   }
-  std::vector<NodeId> all;
-  for (uint64_t i = 1; i <= nodes; ++i) all.emplace_back(i);
-  if (design == Design::server) all.emplace_back(nodes + 1);
+  const std::vector<NodeId> all = lab::node_ids(design == Design::server ? nodes + 1 : nodes);
   for (const NodeId self : all) {
     exclusion::MutexOptions options{Algorithm::token_ring, self, all};
     if (design == Design::server) {

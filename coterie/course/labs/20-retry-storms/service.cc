@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 
 namespace coterie::labs::storms {
@@ -116,14 +117,10 @@ class Service {
     const Call& call = calls_[number];
     const std::string name = fmt::format("#{}", number + 1);
     const bool again = call.guarded.attempts() > 1, useful = call.outcome == Outcome::done;
-    picture::Message message;
+    const char* kind = !done ? "refused" : again ? "retry" : "first attempt";
+    picture::Message& message = lab::add_message(story_->run(), again ? retries_lane : calls_lane,
+                                                 server_lane, {now.ns, now.ns}, kind, name);
     message.number = seen_.calls + seen_.retries;
-    message.from = again ? retries_lane : calls_lane;
-    message.to = server_lane;
-    message.sent_ns = message.ended_ns = now.ns;
-    message.kind = !done ? "refused" : again ? "retry" : "first attempt";
-    message.text = name;
-    story_->add(std::move(message));
     if (!done || *done > end_) return;
     story_->stands(*done - options_.work, NodeId(server_lane), picture::Standing::Role::other,
                    useful ? name : name + " late", useful ? 1 : 2);

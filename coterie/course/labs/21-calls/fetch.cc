@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "coterie/course/lab_runner/quantity.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -128,7 +129,7 @@ picture::MessageName name_of(const Endpoint::Message& message) {
 std::optional<Replies> fetch(const Plan& plan, const Costs& costs, uint64_t seed) {
   Simulator simulator({seed, path_of(costs)});
   begin(simulator, plan, costs);
-  while (simulator.step()) continue;
+  lab::run_until_idle(simulator);
   return simulator.machine(NodeId(1)).replies();
 }
 
@@ -137,7 +138,7 @@ picture::Run diagram(const std::vector<Plan>& plans, const Costs& costs) {
   picture::RunRecorder recorder(2 * plans.size());
   picture::record(simulator, recorder, name_of);
   for (const Plan& plan : plans) begin(simulator, plan, costs);
-  while (simulator.step()) continue;
+  lab::run_until_idle(simulator);
   for (size_t i = 0; i < plans.size(); ++i) {
     const NodeId client(2 * i + 1), server(2 * i + 2);
     recorder.name(client, plans[i].name);

@@ -10,6 +10,7 @@
 #include "coterie/base/random.h"
 #include "coterie/course/algorithms/link/congestion_window.h"
 #include "coterie/course/lab_runner/quantity.h"
+#include "coterie/course/lab_runner/simulation.h"
 
 namespace coterie::labs::bulk {
 
@@ -45,13 +46,7 @@ void add_lanes(picture::Run& run, const Transfer& transfer) {
   run.nodes.push_back({receiver, "receiver"});
   const double way_s = transfer.round_trip_s / 2;
   const auto add_message = [&](uint32_t from, uint32_t to, double sent_s, const char* kind) {
-    picture::Message& message = run.messages.emplace_back();
-    message.number = run.messages.size();
-    message.from = from;
-    message.to = to;
-    message.sent_ns = ns(sent_s);
-    message.ended_ns = ns(sent_s + way_s);
-    message.kind = message.text = kind;
+    lab::add_message(run, from, to, {ns(sent_s), ns(sent_s + way_s)}, kind, kind);
   };
   double idle_since = 0;
   const Sent sent = send_chunks(transfer, [&](double begins, double ends) {

@@ -14,7 +14,7 @@
 #include "coterie/course/algorithms/link/reliable_link.h"
 #include "coterie/course/algorithms/raft_member/group_member.h"
 #include "coterie/course/lab_runner/number_text.h"
-#include "coterie/tools/picture/layout.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 
 namespace coterie::labs::lossy {
@@ -35,9 +35,7 @@ raft::GroupMember start_raft(const Given& given, NodeId node, Now now) {
   options.election_timeout_max = for_ever * 2;
   options.commit_notice_delay = for_ever;  // the next message tells
   options.append_bytes_max = 1;            // one entry in a message
-  std::vector<NodeId> members;
-  for (NodeId id(1); id.value <= given.nodes; id = id.next()) members.push_back(id);
-  return {options, members, {}, now};
+  return {options, lab::node_ids(given.nodes), {}, now};
 }
 
 // Raft, and what carries its messages.
@@ -141,9 +139,9 @@ picture::MessageName name_of(const Packet& packet) {
 class Cluster : public sim::MessageSimulator<Host> {
  public:
   Cluster(const Given& given, Transport transport) : MessageSimulator({.seed = 1}), given_(given) {
-    for (uint64_t i = 1; i <= given.nodes; ++i)
-      add(NodeId(i),
-          [this, transport](NodeId node, Now now) { return Host(given_, transport, node, now); });
+    lab::add_nodes(*this, given.nodes, [this, transport](NodeId node, Now now) {
+      return Host(given_, transport, node, now);
+    });
     on_event([this](const sim::TraceEvent& event, const Packet* packet) {
       if (event.kind == sim::TraceKind::sent) {  // told before its path is looked at
         const bool lost = loses && loses(event.node, event.peer, event.when);
@@ -259,9 +257,7 @@ picture::Run tell_two_losses(Given given, Transport transport) {
   cluster.crash(NodeId(3));
   const std::string one_down = write_and_lose();
   cluster.run_for((cluster.now() - start) / 10);
-  picture::Run run = recorder.finish(cluster.now());
-  run.span.start_ns = start.ns;
-  picture::begin_at_zero(run);
+  picture::Run run = lab::finish_since(recorder, start, cluster.now());
   run.omissions.push_back({"packets to the dead node"});
   run.title = fmt::format(
       "A packet to node 2 is lost, twice: the first write {}; without node 3 the second {}", all_up,

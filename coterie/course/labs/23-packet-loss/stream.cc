@@ -9,6 +9,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/course/algorithms/link/reliable_link.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 
 namespace coterie::labs::lossy {
@@ -51,9 +52,6 @@ struct Line : sim::MessageSimulator<End> {
     while (!machine(a).may_send()) step();
     input(a, link::Send{to_wire(Numbered{number})});
   }
-  void drain() {
-    while (step()) continue;
-  }
 
   Duration delay;
 };
@@ -81,7 +79,7 @@ Stream send_stream(const Given& given, uint64_t messages, uint64_t seed) {
     line.submit(number);
     line.run_for(given.delay / 4);
   }
-  line.drain();
+  lab::run_until_idle(line);
   stream.missing = messages - delivered.size();
   return stream;
 }

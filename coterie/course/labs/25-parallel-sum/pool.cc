@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/course/lab_runner/simulation.h"
+
 namespace coterie::labs::summing {
 
 Schedule schedule(const Pool& pool, Random& random) {
@@ -50,12 +52,7 @@ picture::Run diagram(const Pool& pool, const Schedule& schedule) {
   run.nodes = {{parent, "parent"}};
   run.standings = {{parent, {0, started_ns}, Role::other, 2, 0, "starts the pool"}};
   const auto add_message = [&](uint32_t from, uint32_t to, int64_t at_ns, const char* kind) {
-    picture::Message& message = run.messages.emplace_back();
-    message.number = run.messages.size();
-    message.from = from;
-    message.to = to;
-    message.sent_ns = message.ended_ns = at_ns;
-    message.kind = message.text = kind;
+    lab::add_message(run, from, to, {at_ns, at_ns}, kind, kind);
   };
   for (uint32_t process = 0; process < pool.processes; ++process) {
     const uint32_t lane = parent + 1 + process;

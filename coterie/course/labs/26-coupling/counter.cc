@@ -131,19 +131,11 @@ picture::Run leader_diagram(const Replicated& replicated) {
   lab::RaftService service(replicated.service, true);
   raft::RaftCluster& cluster = service.cluster();
   if (replicated.one_down) crash_follower(service);
-  const auto watch_for = [&](Duration how_long) {
-    cluster.run_until(
-        [&] {
-          service.recorder().look(cluster);
-          return false;
-        },
-        how_long);
-  };
   service.recorder().begin(cluster);
-  watch_for(replicated.service.timeout / 2);
+  service.recorder().watch(cluster, replicated.service.timeout / 2);
   service.kill_leader();
   service.recorder().look(cluster);
-  watch_for(replicated.service.timeout * 5 / 2);
+  service.recorder().watch(cluster, replicated.service.timeout * 5 / 2);
   picture::Run run = service.recorder().finish(cluster);
   run.title = "The leader of three replicas is killed";
   return run;

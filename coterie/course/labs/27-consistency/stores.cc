@@ -6,6 +6,7 @@
 
 #include "coterie/course/algorithms/causal/replica.h"
 #include "coterie/course/algorithms/replicate/replica.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -17,7 +18,6 @@ using checker::Outcome;
 
 constexpr Duration minute = seconds(60);
 
-std::vector<NodeId> all_replicas() { return {NodeId(1), NodeId(2), NodeId(3)}; }
 sim::Delay delay_of(const StoreOptions& options) {
   return sim::Delay::uniform({}, options.delay * 2);
 }
@@ -144,12 +144,11 @@ struct CausalNode {
 class CausalStore final : public MachineStore<CausalNode> {
  public:
   explicit CausalStore(const StoreOptions& options) : MachineStore(options) {
-    for (const NodeId id : all_replicas()) {
-      simulator_.add(id, [this](NodeId self, Now now) {
-        return CausalNode{causal::Replica({self, all_replicas(), patience_of(options_)}, now),
-                          options_.drops_dependencies};
-      });
-    }
+    lab::add_nodes(simulator_, replicas, [this](NodeId self, Now now) {
+      return CausalNode{
+          causal::Replica({self, lab::node_ids(replicas), patience_of(options_)}, now),
+          options_.drops_dependencies};
+    });
     simulator_.on_effects([this](NodeId node, const CausalNode::Effects& effects) {
       const causal::Replica& replica = simulator_.machine(node).replica;
       draw_keys(node, replica.stored().newest);
@@ -188,11 +187,9 @@ class CausalStore final : public MachineStore<CausalNode> {
 class LeaderlessStore final : public MachineStore<replicate::Replica> {
  public:
   explicit LeaderlessStore(const StoreOptions& options) : MachineStore(options) {
-    for (const NodeId id : all_replicas()) {
-      simulator_.add(id, [this](NodeId self, Now now) {
-        return replicate::Replica(replica_options(self), now);
-      });
-    }
+    lab::add_nodes(simulator_, replicas, [this](NodeId self, Now now) {
+      return replicate::Replica(replica_options(self), now);
+    });
     simulator_.on_effects([this](NodeId node, const replicate::Replica::Effects& effects) {
       draw_keys(node, simulator_.machine(node).store().records());
       for (const replicate::Answer& answer : effects.answers) {
@@ -223,7 +220,7 @@ class LeaderlessStore final : public MachineStore<replicate::Replica> {
   replicate::Options replica_options(NodeId self) const {
     const size_t quorum = options_.design == Design::quorums ? 2 : 1;
     replicate::Options replica{.self = self,
-                               .nodes = all_replicas(),
+                               .nodes = lab::node_ids(replicas),
                                .quorums = {replicas, quorum, quorum},
                                .conflicts = replicate::Conflicts::last_writer_wins,
                                .read_repair = false,

@@ -8,6 +8,7 @@
 
 #include "coterie/base/digest.h"
 #include "coterie/course/algorithms/swarm/peer.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/any_role.h"
 
@@ -112,15 +113,13 @@ class Experiment {
   void draw(NodeId from, NodeId to, const swarm::SwarmMessage& sent) {
     const bool is_piece = sent.kind == Kind::piece;
     if (!is_piece && from != tracker) return;
-    picture::Message message;
-    message.number = story_->run().messages.size() + 1;
-    message.from = static_cast<uint32_t>(from.value);
-    message.to = static_cast<uint32_t>(to.value);
-    message.sent_ns = world_.now().ns - (is_piece ? piece_time(from).ns : 0);
-    message.ended_ns = (world_.now() + milliseconds(1)).ns;
-    message.kind = !is_piece ? "list of peers" : from == origin ? "from the origin" : "from a user";
-    message.text = is_piece ? fmt::format("piece {}", sent.piece + 1) : "peers";
-    story_->add(std::move(message));
+    const picture::Span span{world_.now().ns - (is_piece ? piece_time(from).ns : 0),
+                             (world_.now() + milliseconds(1)).ns};
+    const char* kind = !is_piece        ? "list of peers"
+                       : from == origin ? "from the origin"
+                                        : "from a user";
+    lab::add_message(story_->run(), from.value, to.value, span, kind,
+                     is_piece ? fmt::format("piece {}", sent.piece + 1) : "peers");
   }
 
   Download download_;

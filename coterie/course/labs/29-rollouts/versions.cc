@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/client/balance/pool.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/lab_runner/store.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 
@@ -108,16 +109,9 @@ class Company {
 
   void draw(NodeId from, NodeId to, const char* kind) {
     if (!story_) return;
-    picture::Message message;
-    message.number = story_->run().messages.size() + 1;
-    message.from = static_cast<uint32_t>(from.value);
-    message.to = static_cast<uint32_t>(to.value);
-    message.sent_ns = (now_ + seconds(2)).ns;
+    const Instant sent = now_ + seconds(2);
     now_ = now_ + seconds(3);
-    message.ended_ns = now_.ns;
-    message.kind = kind;
-    message.text = field();
-    story_->add(std::move(message));
+    lab::add_message(story_->run(), from.value, to.value, {sent.ns, now_.ns}, kind, field());
   }
 
   struct Phase {  // since the last line of the log

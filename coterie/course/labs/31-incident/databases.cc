@@ -10,6 +10,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/course/algorithms/primary_backup/node.h"
+#include "coterie/course/lab_runner/simulation.h"
 
 namespace coterie::labs::outage_2018 {
 
@@ -124,11 +125,9 @@ class PrimaryWithBackup final : public Simulated<primary_backup::Node> {
  public:
   PrimaryWithBackup(const Deployment& deployment, const Observers& given)
       : Simulated(deployment, {east, west, east, west, cloud}, given) {
-    for (uint64_t i = 1; i <= 5; ++i) {
-      world.add(NodeId(i), [deployment](NodeId self, Now time) {
-        return primary_backup::Node(self, options_of(deployment, self), {}, time);
-      });
-    }
+    lab::add_nodes(world, 5, [deployment](NodeId self, Now time) {
+      return primary_backup::Node(self, options_of(deployment, self), {}, time);
+    });
     world.on_effects([this](NodeId node, const primary_backup::Effects& effects) {
       disks_[node].store(effects);
       for (const primary_backup::LogEntry& entry : effects.appended)

@@ -11,6 +11,7 @@
 #include "coterie/course/algorithms/crdt/delta_set.h"
 #include "coterie/course/algorithms/crdt/delta_shared.h"
 #include "coterie/course/algorithms/replicate/merkle_tree.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/lab_runner/statistics.h"
 #include "coterie/course/labs/34-gossip/theory.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -94,12 +95,10 @@ Synchronized synchronize_sets(Sending sending, double loss, uint64_t seed) {
   for (size_t element = 0; element < set_size; ++element)
     shared.merge(shared.addition(second, element));
   sim::MessageSimulator<Replica> simulator({.seed = mix_seed(seed, 0), .path = {.loss = loss}});
-  for (const NodeId id : {first, second, third}) {
-    simulator.add(id, [&](NodeId self, Now now) {
-      return Replica({.self = self, .nodes = {first, second, third}, .seed = seed}, now, {shared},
-                     sending == Sending::whole_states ? 0 : set_size);
-    });
-  }
+  lab::add_nodes(simulator, 3, [&](NodeId self, Now now) {
+    return Replica({.self = self, .nodes = {first, second, third}, .seed = seed}, now, {shared},
+                   sending == Sending::whole_states ? 0 : set_size);
+  });
   Synchronized result;
   simulator.on_effects([&](NodeId node, const Replica::Effects& effects) {
     for (const auto& [to, message] : effects.messages) {

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -18,19 +19,17 @@ picture::MessageName name_of(const gossip::Message& message) {
 }
 
 void add_nodes(Simulator& simulator, const Group& group) {
-  for (uint64_t id = 1; id <= group.options.nodes; ++id) {
-    simulator.add(NodeId(id), [&group](NodeId self, Now now) {
-      gossip::Options options = group.options;
-      options.self = self;
-      const uint64_t nodes = options.nodes;
-      const uint64_t reach = group.neighbours_only ? (nodes + 19) / 20 : 0;
-      for (uint64_t step = 1; step <= reach; ++step) {
-        options.view.emplace_back((self.value - 1 + step) % nodes + 1);
-        options.view.emplace_back((self.value - 1 + nodes - step) % nodes + 1);
-      }
-      return gossip::Epidemic(options, now);
-    });
-  }
+  lab::add_nodes(simulator, group.options.nodes, [&group](NodeId self, Now now) {
+    gossip::Options options = group.options;
+    options.self = self;
+    const uint64_t nodes = options.nodes;
+    const uint64_t reach = group.neighbours_only ? (nodes + 19) / 20 : 0;
+    for (uint64_t step = 1; step <= reach; ++step) {
+      options.view.emplace_back((self.value - 1 + step) % nodes + 1);
+      options.view.emplace_back((self.value - 1 + nodes - step) % nodes + 1);
+    }
+    return gossip::Epidemic(options, now);
+  });
 }
 
 bool silent(const Simulator& simulator) {
