@@ -37,4 +37,12 @@ Setup standard_setup(const Lab& lab) {
   return setup;
 }
 
+picture::PlotPoint point_of(double x, const Sample& sample) {
+  return {x, sample.mean(), sample.standard_error()};
+}
+
+picture::PlotPoint point_of(double x, const Share& share, std::optional<double> truth) {
+  return {x, 100 * share.share(), 100 * share.standard_error(truth.value_or(share.share()))};
+}
+
 }  // namespace coterie::lab

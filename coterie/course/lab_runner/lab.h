@@ -44,7 +44,7 @@ struct Setup {
 struct Table {
   std::string title;
   std::vector<std::string> head;
-  std::vector<std::vector<std::string>> lines;  // each as long as head
+  std::vector<std::vector<std::string>> lines = {};  // each as long as head
 };
 
 // A moment of the story that deserves a word.
@@ -127,5 +127,10 @@ struct Lab {
 
 // The setup with which `coterie lab run NAME` begins.
 Setup standard_setup(const Lab& lab);
+
+// The mean at `x`, with its error.
+picture::PlotPoint point_of(double x, const Sample& sample);
+// A share in percent, with the error of one that is truly `truth`, or else as it was observed.
+picture::PlotPoint point_of(double x, const Share& share, std::optional<double> truth = {});
 
 }  // namespace coterie::lab

@@ -214,9 +214,6 @@ const Settings::Value& Settings::value(std::string_view name, Parameter::Kind ki
   return found->second;
 }
 
-int64_t Settings::whole(std::string_view name) const {
-  return value(name, Parameter::Kind::whole).whole;
-}
 double Settings::real(std::string_view name) const {
   return value(name, Parameter::Kind::real).number;
 }

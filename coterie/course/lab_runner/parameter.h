@@ -50,7 +50,10 @@ class Settings {
   Result<void> set(std::string_view name, std::string_view value);
   Result<void> set(std::string_view assignment);  // "loss=0.02"
 
-  int64_t whole(std::string_view name) const;
+  template <class Number = int64_t>
+  Number whole(std::string_view name) const {
+    return static_cast<Number>(value(name, Parameter::Kind::whole).whole);
+  }
   double real(std::string_view name) const;
   Duration duration(std::string_view name) const;
   const std::string& choice(std::string_view name) const;

@@ -155,7 +155,7 @@ std::string rows_html(const std::vector<Row>& rows) {
 }
 
 std::string examples_html(const std::vector<Row>& rows) {
-  Table table{examples_heading, {"", "here", "expected"}, {}};
+  Table table{examples_heading, {"", "here", "expected"}};
   const std::vector<Row> examples = rows_apart(rows, Row::Group::examples);
   const bool course = std::any_of(examples.begin(), examples.end(),
                                   [](const Row& row) { return row.course.has_value(); });

@@ -148,26 +148,22 @@ lab::Table steps_table(const Observed& found) {
   const auto after = [](const lab::Sample& ms) {
     return fmt::format("always, after {:.0f} ms", ms.mean());
   };
-  lab::Table table;
-  table.title = "The five steps, as the course has them and repaired";
-  table.head = {"", "course", "repaired"};
-  table.lines = {{"a message arrives", often(found.arrived), after(found.message_ms)},
-                 {"a broadcast reaches both", often(found.reached[2]), after(found.broadcast_ms)},
-                 {"data is the same everywhere",
-                  fmt::format("{:.1f} %, if it were sent", 100 - 100 * found.differ.share()),
-                  after(found.data_ms)},
-                 {"one node is down: a broadcast reaches both", often(found.both_down),
-                  "the second when it is back"},
-                 {"it is back, and knows what it missed", often(found.course_back),
-                  found.repaired_back.hits == 0 ? "never" : after(found.back_ms)}};
-  return table;
+  return {"The five steps, as the course has them and repaired",
+          {"", "course", "repaired"},
+          {{"a message arrives", often(found.arrived), after(found.message_ms)},
+           {"a broadcast reaches both", often(found.reached[2]), after(found.broadcast_ms)},
+           {"data is the same everywhere",
+            fmt::format("{:.1f} %, if it were sent", 100 - 100 * found.differ.share()),
+            after(found.data_ms)},
+           {"one node is down: a broadcast reaches both", often(found.both_down),
+            "the second when it is back"},
+           {"it is back, and knows what it missed", often(found.course_back),
+            found.repaired_back.hits == 0 ? "never" : after(found.back_ms)}}};
 }
 
 // The course prints a table of who is up, as somebody outside would see it.
 lab::Table status_table(const Status& status) {
-  lab::Table table;
-  table.title = "Node 2 has just failed. Who is up?";
-  table.head = {"", "node 1", "node 2", "node 3"};
+  lab::Table table{"Node 2 has just failed. Who is up?", {"", "node 1", "node 2", "node 3"}};
   const auto add = [&](std::string who, const std::vector<std::string>& view) {
     table.lines.push_back({std::move(who)});
     table.lines.back().insert(table.lines.back().end(), view.begin(), view.end());
@@ -213,15 +209,13 @@ picture::Plot losses_plot(uint64_t runs, uint64_t seed) {
   plot.title = "Five messages, and the more are lost, the rarer a demo without a gap";
   plot.x = {"messages lost", "%"};
   plot.y = {"demos in which all five arrive", "%"};
-  picture::Curve measured{"all arrive"}, theory = measured;
-  theory.role = picture::Curve::Role::theory;
+  picture::Curve measured{"all arrive"}, theory{measured.name, picture::Curve::Role::theory};
   for (const int percent : {0, 1, 2, 5, 10, 20, 30}) {
     const double loss = percent / 100.0, expected = power(1 - loss, demo_messages);
     lab::Share all;
     for (uint64_t run = 0; run < runs; ++run)
       all.add(run_course_demo(loss, mix_seed(seed, run), false).arrived == demo_messages);
-    measured.points.push_back(
-        {percent + 0.0, 100 * all.share(), 100 * all.standard_error(expected)});
+    measured.points.push_back(lab::point_of(percent + 0.0, all, expected));
     theory.points.push_back({percent + 0.0, 100 * expected});
   }
   plot.curves = {std::move(theory), std::move(measured)};
@@ -235,14 +229,12 @@ lab::Table check_table() {
     return std::string(course_check(alive, "k") == Found::consistent ? "consistent"
                                                                      : "inconsistent");
   };
-  lab::Table table;
-  table.title = "What the course's check_consistency() says";
-  table.head = {"three nodes", "it says", "and in truth"};
-  table.lines = {{"all hold the same", says({&fresh, &fresh, &fresh}), "consistent"},
-                 {"one was away", says({&fresh, &old, &fresh}), "inconsistent"},
-                 {"the value is lost everywhere", says({&empty, &empty, &empty}), "lost"},
-                 {"nobody is alive", says({}), "unknown"}};
-  return table;
+  return {"What the course's check_consistency() says",
+          {"three nodes", "it says", "and in truth"},
+          {{"all hold the same", says({&fresh, &fresh, &fresh}), "consistent"},
+           {"one was away", says({&fresh, &old, &fresh}), "inconsistent"},
+           {"the value is lost everywhere", says({&empty, &empty, &empty}), "lost"},
+           {"nobody is alive", says({}), "unknown"}}};
 }
 
 lab::Outcome run(const lab::Setup& setup) {

@@ -71,11 +71,11 @@ std::vector<Case> observe_cases(const Found& found, bool all_parallel) {
 picture::Plot laws_plot(const std::vector<Case>& cases) {
   picture::Plot plot;
   plot.title = "Each law holds where its own reason does, and misses the others";
-  plot.x = {"machines"};
-  plot.x.logarithmic = true;
-  plot.y = {"times as fast as one"};
-  plot.y.logarithmic = true;
-  plot.y.low = slow, plot.y.high = static_cast<double>(tried.back());
+  plot.x = {.label = "machines", .logarithmic = true};
+  plot.y = {.label = "times as fast as one",
+            .logarithmic = true,
+            .low = slow,
+            .high = static_cast<double>(tried.back())};
   for (const Case& one : cases) {
     const std::string name = fmt::format("{}: {}", one.name, one.law_name);
     Curve law{name, Curve::Role::theory}, measured{name};
@@ -83,16 +83,14 @@ picture::Plot laws_plot(const std::vector<Case>& cases) {
       if (times >= slow) measured.points.push_back({n, times});
     for (double n = 1; n < measured.points.back().x * 1.01; n *= step)
       law.points.push_back({n, one.own().law.speedup(n)});
-    plot.curves.push_back(std::move(law));
-    plot.curves.push_back(std::move(measured));
+    plot.curves.insert(plot.curves.end(), {law, measured});
   }
   return plot;
 }
 
 lab::Table laws_table(const std::vector<Case>& cases) {
   lab::Table table{"Which law holds where? So far it misses the points (* it holds)",
-                   {"why not n times as fast?", "Amdahl", "Gustafson", "Gunther"},
-                   {}};
+                   {"why not n times as fast?", "Amdahl", "Gustafson", "Gunther"}};
   for (const Case& one : cases) {
     const auto missed = [](const Fit& fit) {
       return percent(fit.error) + (fit.error < good_fit ? " *" : "  ");

@@ -37,8 +37,7 @@ picture::Plot time_plot(const Found& found) {
   plot.title = fmt::format("{} {} fastest: {}. With {} it takes {}", found.best,
                            found.best == 1 ? "machine is" : "machines are",
                            seconds_text(found.best_s), 2 * found.best, seconds_text(found.twice_s));
-  plot.x = {"machines that share one job"};
-  plot.x.logarithmic = true;
+  plot.x = {.label = "machines that share one job", .logarithmic = true};
   plot.y = {"until all is done, of one machine's time", "%"};
   plot.y.low = 0, plot.y.high = 150;  // the same for each job, so that they can be compared
   const double alone_s = found.even.work.seconds();
@@ -72,14 +71,12 @@ picture::Plot queues_plot(const lab::Setup& setup, double load) {
                   number_text(100 * load), number_text(std::round(100 * now.separate) / 100),
                   number_text(std::round(100 * now.common) / 100));
   plot.x = {"how busy the machines are", "%"};
-  plot.y = {"from coming to leaving, in services"};
-  plot.y.logarithmic = true;
+  plot.y = {.label = "from coming to leaving, in services", .logarithmic = true};
   const auto add = [&](const std::string& name, double Shops::*time) {
     Curve theory{name, Curve::Role::theory}, measured{name};
     for (int percent = 5; percent <= 95; percent += 5)
       theory.points.push_back({1.0 * percent, expect_shops(percent / 100.0).*time});
-    plot.curves.push_back(std::move(theory));
-    plot.curves.push_back(std::move(measured));
+    plot.curves.insert(plot.curves.end(), {theory, measured});
   };
   add("four machines, a queue each", &Shops::separate);
   add("four machines, one queue", &Shops::common);

@@ -43,8 +43,7 @@ void add_curves(picture::Plot& plot, const Copies& found, const std::string& nam
     marks.points.push_back({x, shown(share.share()), 100 * share.standard_error(truth)});
     line.points.push_back({x, shown(truth)});
   }
-  plot.curves.push_back(std::move(line));
-  plot.curves.push_back(std::move(marks));
+  plot.curves.insert(plot.curves.end(), {line, marks});
 }
 
 }  // namespace
@@ -56,8 +55,7 @@ picture::Plot copies_plot(const Copies& found, size_t copies) {
   plot.title = fmt::format("{} can be written {} of the time, {} {}{}", copies_text(copies),
                            percent(here), more, there < here ? "only " : "", percent(there));
   plot.x = {"copies of each item"};
-  plot.y = {"of the time", "%"};
-  plot.y.low = 0;
+  plot.y = {.label = "of the time", .unit = "%", .low = 0};
   add_curves(plot, found, "writable: a majority is up", &Placed::writable, &PlacedTheory::writable,
              false);
   add_curves(plot, found, "readable: one copy is up", &Placed::readable, &PlacedTheory::readable,
@@ -78,8 +76,7 @@ picture::Plot places_plot(const Copies& found, size_t copies) {
       copies_text(copies), percent(1 - theory.scattered), percent(1 - theory.grouped));
   if (copies == 1) plot.title = "With one copy something is missing as soon as a machine is down";
   plot.x = {"copies of each item"};
-  plot.y = {"something is missing, of the time", "%"};
-  plot.y.low = 0;
+  plot.y = {.label = "something is missing, of the time", .unit = "%", .low = 0};
   add_curves(plot, found, "on any machines", &Placed::scattered, &PlacedTheory::scattered, true);
   add_curves(plot, found, "on neighbours in a ring", &Placed::ringed, &PlacedTheory::ringed, true);
   add_curves(plot, found, "in fixed groups", &Placed::grouped, &PlacedTheory::grouped, true);
@@ -107,8 +104,7 @@ picture::Plot common_plot(const Group& group, uint64_t cycles, uint64_t seed) {
       line.points.push_back({100 * common, seconds_a_year * expect_too_few(machine_down, common,
                                                                            copies, one.needed)});
     }
-    plot.curves.push_back(std::move(line));
-    plot.curves.push_back(std::move(marks));
+    plot.curves.insert(plot.curves.end(), {line, marks});
   }
   return plot;
 }

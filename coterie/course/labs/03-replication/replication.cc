@@ -25,7 +25,7 @@ constexpr size_t most_claimed = 5;
 Copies observe_copies(const lab::Setup& setup) {
   Copies found;
   found.failures = {setup.settings.real("down"), setup.settings.real("common")};
-  found.machines = static_cast<size_t>(setup.settings.whole("machines"));
+  found.machines = setup.settings.whole<size_t>("machines");
   const Counting counting = setup.breaks("any-machine") ? Counting::any_machine
                             : setup.breaks("half")      ? Counting::half
                             : setup.breaks("one-item")  ? Counting::one_item
@@ -163,7 +163,7 @@ lab::Table course_table(const Copies& found, const std::vector<Row>& rows) {
 
 lab::Outcome run(const lab::Setup& setup) {
   const Copies found = observe_copies(setup);
-  const auto copies = static_cast<size_t>(setup.settings.whole("copies"));
+  const auto copies = setup.settings.whole<size_t>("copies");
   lab::Outcome outcome;
   add_copies(found, copies, outcome.rows);
   add_nines(setup, outcome.rows);

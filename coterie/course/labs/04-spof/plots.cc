@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/random.h"
+#include "coterie/course/lab_runner/lab.h"
 #include "coterie/course/lab_runner/number_text.h"
 
 namespace coterie::labs::failover {
@@ -32,8 +33,7 @@ picture::Plot service_plot(double death_s, double end_s, Curve measured) {
   picture::Plot plot;
   plot.x = {"time", "s"};
   plot.x.time = true;
-  plot.y = {"requests answered", "%"};
-  plot.y.low = 0;
+  plot.y = {.label = "requests answered", .unit = "%", .low = 0};
   plot.curves = {steps("one server", Role::other, {{0, 100}, {death_s, 0}, {end_s, 0}}),
                  steps("the course's replicas", Role::course, {{0, 100}, {end_s, 100}}),
                  std::move(measured)};
@@ -92,8 +92,8 @@ picture::Plot patience_plot(const RaftServiceOptions& options, uint64_t runs, ui
     }
     const ExpectedOutage theory = expect_outage(other);
     const auto x = static_cast<double>(timeout);
-    lasted.points.push_back({x, lasted_ms.mean(), lasted_ms.standard_error()});
-    elected.points.push_back({x, elected_ms.mean(), elected_ms.standard_error()});
+    lasted.points.push_back(lab::point_of(x, lasted_ms));
+    elected.points.push_back(lab::point_of(x, elected_ms));
     lasted_theory.points.push_back({x, 1e3 * theory.lasted_s()});
     elected_theory.points.push_back({x, 1e3 * theory.elected_s});
   }

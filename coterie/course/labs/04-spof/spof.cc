@@ -170,7 +170,7 @@ lab::Table clients_table(const Deaths& deaths, bool instant) {
 
 Given given_by(const lab::Setup& setup) {
   Given given;
-  given.service.replicas = static_cast<size_t>(setup.settings.whole("replicas"));
+  given.service.replicas = setup.settings.whole<size_t>("replicas");
   given.service.timeout = setup.settings.duration("timeout");
   given.service.delay = setup.settings.duration("delay");
   given.death = setup.settings.real("death");

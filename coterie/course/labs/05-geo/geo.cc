@@ -56,7 +56,7 @@ Layout layout_of(const lab::Settings& settings) {
   Layout layout;
   layout.leader = city_of(settings.choice("leader"));
   layout.detour = settings.real("detour");
-  return layout.with(static_cast<size_t>(settings.whole("replicas")));
+  return layout.with(settings.whole<size_t>("replicas"));
 }
 
 // Both ways of writing, and reading, for users everywhere.
@@ -86,8 +86,8 @@ picture::Plot replicas_plot(const Layout& layout, uint64_t seed) {
   picture::Plot plot;
   plot.x = {"replicas, the nearest first"};
   plot.y = {"until a write is committed", "ms"};
-  picture::Curve measured{"commit at the leader"}, theory{"commit at the leader"};
-  theory.role = picture::Curve::Role::theory;
+  picture::Curve measured{"commit at the leader"},
+      theory{"commit at the leader", picture::Curve::Role::theory};
   theory.shape = picture::Curve::Shape::steps;
   for (size_t count = 1; count <= cities.size(); ++count) {
     const Layout other = layout.with(count);
@@ -104,9 +104,9 @@ picture::Plot replicas_plot(const Layout& layout, uint64_t seed) {
 }
 
 lab::Table latency_table() {
-  lab::Table table;
-  table.title = "The course's table in ms, and the same on a round Earth";
-  table.head = {"user", "one server", "the nearest of five", "round: one server", "round: nearest"};
+  lab::Table table{
+      "The course's table in ms, and the same on a round Earth",
+      {"user", "one server", "the nearest of five", "round: one server", "round: nearest"}};
   const std::vector<Latency> flat = course_table(Earth::map), round = course_table(Earth::round);
   for (size_t i = 0; i < flat.size(); ++i) {
     table.lines.push_back({std::string(flat[i].user), fmt::format("{:.1f}", flat[i].central_ms),

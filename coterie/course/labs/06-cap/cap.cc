@@ -117,8 +117,8 @@ void add_sales(const Sales& sales, Cut cut, std::vector<Row>& rows) {
 }
 
 lab::Table sales_table(const Sales& sales) {
-  lab::Table table{
-      "The last seat: the same customers, two stores", {"", "consistent", "available"}, {}};
+  lab::Table table{"The last seat: the same customers, two stores",
+                   {"", "consistent", "available"}};
   Duration before;
   for (size_t i = 0; i < sales.consistent.visits.size(); ++i) {
     const Visited &one = sales.consistent.visits[i], &other = sales.available.visits[i];
@@ -143,8 +143,8 @@ struct Apartness {
 
 Apartness drift_apart(const lab::Setup& setup) {
   DivergeOptions options;
-  options.keys = static_cast<uint64_t>(setup.settings.whole("keys"));
-  options.writes = static_cast<uint64_t>(setup.settings.whole("writes"));
+  options.keys = setup.settings.whole<uint64_t>("keys");
+  options.writes = setup.settings.whole<uint64_t>("writes");
   options.retry = setup.settings.duration("retry");
   if (setup.breaks("even-load")) options.popular = std::max<uint64_t>(options.keys / 5, 1);
   Apartness sum;

@@ -39,11 +39,8 @@ picture::Plot answers_plot(const Drawn& drawn) {
   plot.title = fmt::format(
       "Cut off, the consistent store answers {}; the available one answers {} % wrongly",
       drawn.answered_alone == 0 ? "nothing" : "all the same", lab::number_text(old, 10));
-  plot.x = {"writes on each side since the cut"};
-  plot.x.logarithmic = true;
-  plot.y = {"answers that are right", "%"};
-  plot.y.low = 0;
-  plot.y.high = 100;
+  plot.x = {.label = "writes on each side since the cut", .logarithmic = true};
+  plot.y = {.label = "answers that are right", .unit = "%", .low = 0, .high = 100};
   const auto level = [](std::string name, double share) {
     Curve curve{std::move(name), Curve::Role::other, {{1, 100 * share}, {most_drawn, 100 * share}}};
     curve.shape = Curve::Shape::line;
@@ -106,10 +103,8 @@ picture::Plot halves_plot(const std::vector<size_t>& refused) {
   plot.title = fmt::format("Three replicas refuse {} % when they are cut in the middle, four {} %",
                            share(3), share(4));
   plot.x = {"replicas, cut in the middle"};
-  plot.y = {"refused by the consistent store", "%"};
-  plot.y.low = 0;
-  Curve measured{"of requests to any replica"}, theory = measured;
-  theory.role = Curve::Role::theory;
+  plot.y = {.label = "refused by the consistent store", .unit = "%", .low = 0};
+  Curve measured{"of requests to any replica"}, theory{measured.name, Curve::Role::theory};
   for (size_t i = 0; i < refused.size(); ++i) {
     const size_t replicas = i + 2;
     const auto all = static_cast<double>(replicas);

@@ -63,7 +63,7 @@ Found observe_all(const lab::Setup& setup) {
   Shop& shop = found.shop;
   shop.cost = {setup.settings.duration("sync").seconds(),
                setup.settings.duration("item").seconds()};
-  shop.rate = static_cast<double>(setup.settings.whole("rate"));
+  shop.rate = setup.settings.whole<double>("rate");
   shop.linger_s = setup.settings.duration("linger").seconds();
   found.done = shop.cost;
   if (setup.breaks("free-items")) found.done.item_s = 0;
@@ -99,8 +99,7 @@ Found observe_all(const lab::Setup& setup) {
 lab::Table kinds_table(const Found& found) {
   lab::Table table{
       fmt::format("At {} requests a second", lab::number_text(found.shop.rate)),
-      {"batches", "requests in one", "mean", "median", "99 of 100 within", "at most a second"},
-      {}};
+      {"batches", "requests in one", "mean", "median", "99 of 100 within", "at most a second"}};
   for (const Run& run : found.runs) {
     const auto within = [&](double q) {
       const auto ns = static_cast<double>(run.served.latencies_ns.quantile(q));
@@ -201,8 +200,7 @@ void add_calls(const lab::Setup& setup, lab::Outcome& outcome) {
                        {"all calls at once", {balances, 1, balances}, 0.05, {}},
                        {"one call for all", {balances, balances, 1}, 0.05, 0.05}};
   lab::Table table{"1,000 balances from a server; a call takes 10 ms, nearly all of it ...",
-                   {"", "on the way", "as work of the server"},
-                   {}};
+                   {"", "on the way", "as work of the server"}};
   for (const Calls& one : all) {
     const double way_s = time_of(one.wanted, on_the_way).seconds();
     const double work_s = time_of(one.wanted, at_the_server).seconds();
@@ -259,7 +257,7 @@ lab::Outcome run(const lab::Setup& setup) {
 
 std::string refuse(const lab::Settings& settings) {
   const double item_s = settings.duration("item").seconds();
-  const auto rate = static_cast<double>(settings.whole("rate"));
+  const auto rate = settings.whole<double>("rate");
   if (rate * item_s <= 0.9) return "";
   return fmt::format(
       "{} requests a second that take {} each would keep the server over 90 % busy: use at most "

@@ -46,12 +46,11 @@ picture::Plot sizes_plot(const Shop& shop, const Cost& done, double natural_s, d
   picture::Plot plot;
   plot.title = fmt::format("Natural batches take {}; the best fixed size, {}, takes {}",
                            time_text(natural_s), best, time_text(best_s));
-  plot.x = {"requests until a batch is full"};
-  plot.x.logarithmic = true;
-  plot.x.low = static_cast<double>(sizes.front());
-  plot.x.high = static_cast<double>(sizes.back());
-  plot.y = {"from request to answer", "ms"};
-  plot.y.logarithmic = true;
+  plot.x = {.label = "requests until a batch is full",
+            .logarithmic = true,
+            .low = static_cast<double>(sizes.front()),
+            .high = static_cast<double>(sizes.back())};
+  plot.y = {.label = "from request to answer", .unit = "ms", .logarithmic = true};
   // The same for each rate, so that one sees the curves move.
   plot.y.low = 1e3 * shop.cost.batch_s;
   plot.y.high = 300 * *plot.y.low;
@@ -108,10 +107,8 @@ picture::Plot rates_plot(const Shop& shop, const Cost& done, uint64_t runs, uint
   plot.title = fmt::format("One by one ends at {} a second, natural batches at {}",
                            lab::number_text(std::round(1 / shop.cost.of(1))),
                            lab::number_text(std::round(1 / shop.cost.item_s)));
-  plot.x = {"requests a second"};
-  plot.x.logarithmic = true;
-  plot.y = {"from request to answer", "ms"};
-  plot.y.logarithmic = true;
+  plot.x = {.label = "requests a second", .logarithmic = true};
+  plot.y = {.label = "from request to answer", .unit = "ms", .logarithmic = true};
   const double most = 0.95 / shop.cost.item_s;
   const double least = std::min(100.0, most / 100);
   const auto add = [&](std::string name, size_t size) {  // 0: natural
@@ -131,8 +128,7 @@ picture::Plot rates_plot(const Shop& shop, const Cost& done, uint64_t runs, uint
       measured.points.push_back(
           {rate, 1e3 * served.latency_s.mean(), 1e3 * served.latency_s.standard_error()});
     }
-    plot.curves.push_back(std::move(theory));
-    plot.curves.push_back(std::move(measured));
+    plot.curves.insert(plot.curves.end(), {theory, measured});
   };
   add("natural", 0);
   add("one by one", 1);

@@ -27,7 +27,7 @@ constexpr int64_t to_the_end = 1'000'000;  // round trips
 
 Site site_of(const lab::Setup& setup) {
   Site site;
-  site.servers = static_cast<uint64_t>(setup.settings.whole("servers"));
+  site.servers = setup.settings.whole<uint64_t>("servers");
   site.rate = setup.settings.real("rate");
   site.trip = setup.settings.duration("trip");
   return site;
@@ -88,8 +88,7 @@ std::vector<Cost> add_crowd(const lab::Setup& setup, Site site, std::vector<Row>
 lab::Table costs_table(const Site& site, const std::vector<Cost>& costs) {
   lab::Table table{fmt::format("Nothing is lost, but what does it take with {} server{}?",
                                site.servers, site.servers == 1 ? "" : "s"),
-                   {"", "commands a view"},
-                   {}};
+                   {"", "commands a view"}};
   for (const Cost& cost : costs)
     table.lines.push_back({cost.way, fmt::format("{:.1f}", cost.commands)});
   return table;
@@ -137,8 +136,7 @@ void add_silence(double loss, const Silence& found, std::vector<Row>& rows) {
 lab::Table silence_table(double loss, const Silence& found) {
   lab::Table table{fmt::format("No answer: what now? With {} % of messages lost, for 100 views",
                                lab::number_text(100 * loss)),
-                   {"", "in the counter", "told that it failed"},
-                   {}};
+                   {"", "in the counter", "told that it failed"}};
   const auto add = [&](std::string what, const Calls& calls) {
     table.lines.push_back({std::move(what), fmt::format("{:.1f}", 100 * calls.per_view.mean()),
                            fmt::format("{:.1f}", 100 * calls.failed.share())});
@@ -160,8 +158,7 @@ lab::Table add_leaders(const lab::Setup& setup, std::vector<Row>& rows) {
   rows.push_back(lab::counted("... with a number", static_cast<uint64_t>(once.counted), 1, "",
                               "ONCE: the log has the number, too"));
   lab::Table table{"One view, and the leader dies before it can answer",
-                   {"", "INCR", "ONCE web-7 1234 INCR"},
-                   {}};
+                   {"", "INCR", "ONCE web-7 1234 INCR"}};
   const auto add = [&](std::string what, const auto& tell) {
     table.lines.push_back({std::move(what), tell(plain), tell(once)});
   };

@@ -100,8 +100,7 @@ picture::Plot loss_plot(const lab::Setup& setup) {
           call_store(p, line.what, std::max<uint64_t>(setup.runs / 10, 50), seed).per_view;
       measured.points.push_back({100 * p, 100 * counted.mean(), 100 * counted.standard_error()});
     }
-    plot.curves.push_back(std::move(theory));
-    plot.curves.push_back(std::move(measured));
+    plot.curves.insert(plot.curves.end(), {theory, measured});
   }
   return plot;
 }

@@ -29,8 +29,8 @@ double tenths(double value) { return std::round(10 * value) / 10; }
 
 Talk talk_of(const lab::Setup& setup) {
   Talk talk;
-  talk.sites = static_cast<uint64_t>(setup.settings.whole("sites"));
-  talk.events = static_cast<uint64_t>(setup.settings.whole("events"));
+  talk.sites = setup.settings.whole<uint64_t>("sites");
+  talk.events = setup.settings.whole<uint64_t>("events");
   talk.skew = setup.settings.duration("skew");
   talk.way = setup.settings.duration("way");
   talk.wall_only = setup.breaks("wall-time");
@@ -93,8 +93,7 @@ void add_account(const lab::Setup& setup, lab::Outcome& outcome) {
   rows.push_back(example(lab::counted("changed and deleted at once: vectors keep", both ? 2 : 1, 2,
                                       "versions", "version vectors, Parker 1983")));
   lab::Table table{"What is left of the account",
-                   {"the later one wins, by", "London had seen the change", "it had not"},
-                   {}};
+                   {"the later one wins, by", "London had seen the change", "it had not"}};
   table.lines = {{"wall time", after.by_wall[0], at_once.by_wall[0]},
                  {"Lamport's time", after.by_lamport[0], at_once.by_lamport[0]},
                  {"hybrid time", after.by_hybrid[0], at_once.by_hybrid[0]},
@@ -151,7 +150,7 @@ void add_offsets(const lab::Setup& setup, std::vector<Row>& rows) {
                            skew.seconds() * 1000 / 4, "ms", "skew / 4"));
   rows.push_back(lab::counted("the same: Marzullo's interval misses the truth",
                               liar.interval_missed, 0, "times", "Marzullo 1984"));
-  const auto sites = static_cast<uint64_t>(setup.settings.whole("sites"));
+  const auto sites = setup.settings.whole<uint64_t>("sites");
   rows.push_back(lab::approximated(
       "clocks that agree are apart by, at worst",
       tenths(worst_agreement(sites, way / 2, unless_trusted(setup, way)).seconds() * 1000),

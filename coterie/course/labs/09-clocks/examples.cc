@@ -40,8 +40,7 @@ lab::Table which_came_first(Duration skew, Duration way) {
   };
   lab::Table table{
       "Which of the two came first? London's clock is " + lab::spoken(skew) + " behind",
-      {"", "in truth", "wall", "Lamport", "vector", "course"},
-      {}};
+      {"", "in truth", "wall", "Lamport", "vector", "course"}};
   const auto add = [&](std::string what, std::string truth, const Stamps& a, const Stamps& b) {
     table.lines.push_back({std::move(what), std::move(truth), first_of(a.wall, b.wall),
                            fmt::format("{} ({}, {})", first_of(a.lamport.time, b.lamport.time),

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/random.h"
+#include "coterie/course/lab_runner/lab.h"
 #include "coterie/course/lab_runner/number_text.h"
 #include "coterie/course/labs/09-clocks/account.h"
 #include "coterie/course/labs/09-clocks/wall_time.h"
@@ -44,11 +45,9 @@ void add(picture::Plot& plot, const std::string& name, Observe observe, Expected
   for (const double ms : skews_ms) {
     if (ms < first_ms) continue;
     const lab::Share share = observe(from_ms(ms));
-    measured.points.push_back(
-        {ms, 100 * share.share(), 100 * share.standard_error(expected(from_ms(ms)))});
+    measured.points.push_back(lab::point_of(ms, share, expected(from_ms(ms))));
   }
-  plot.curves.push_back(std::move(theory));
-  plot.curves.push_back(std::move(measured));
+  plot.curves.insert(plot.curves.end(), {theory, measured});
 }
 
 // One place behind the point is enough to see.

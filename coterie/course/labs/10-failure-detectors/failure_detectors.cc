@@ -133,9 +133,8 @@ void add_questions(const lab::Setup& setup, std::vector<Row>& rows) {
 
 void add_silences(const Conditions& here, lab::Outcome& outcome) {
   const std::vector<Silence> silences = four_silences(here.timeout);
-  lab::Table table;
-  table.title = "Four causes of silence, as the one who asks sees them";
-  table.head = {"", "until it gives up", "after that", "was it dead?"};
+  lab::Table table{"Four causes of silence, as the one who asks sees them",
+                   {"", "until it gives up", "after that", "was it dead?"}};
   uint64_t alike = 0;
   for (const Silence& silence : silences) {
     alike += silence.before == silences[0].before ? 1 : 0;
@@ -258,8 +257,8 @@ std::vector<lab::Answer> answers() {
 lab::Outcome run(const lab::Setup& setup) {
   const Conditions here{setup.settings.duration("timeout"), setup.settings.real("loss"),
                         setup.settings.duration("delay")};
-  const Group group{static_cast<size_t>(setup.settings.whole("members")),
-                    static_cast<uint32_t>(setup.settings.whole("helpers")), here.loss};
+  const Group group{setup.settings.whole<size_t>("members"),
+                    setup.settings.whole<uint32_t>("helpers"), here.loss};
   const Way way = Way::exponential(lived_loss(setup, here.loss), here.mean_delay);
   const Heartbeats heartbeats = send_heartbeats(heartbeats_of(setup), way, mix_seed(setup.seed, 0));
   const Heartbeats normal = normal_heartbeats(heartbeats_of(setup) / 2, mix_seed(setup.seed, 1));

@@ -32,8 +32,7 @@ picture::PlotPoint point_of(const Judged& judged) {
 
 Curve curve_of(std::string name, const std::vector<Detector>& detectors,
                const Heartbeats& heartbeats) {
-  Curve curve{std::move(name)};
-  curve.shape = Curve::Shape::points;
+  Curve curve{.name = std::move(name), .shape = Curve::Shape::points};
   for (const Detector& detector : detectors) {
     const Judged judged = judge(heartbeats, detector);
     if (static_cast<double>(judged.false_alarms.hits) >= hits_drawn)
@@ -74,11 +73,9 @@ Plot trade_plot(const Conditions& conditions, const Heartbeats& heartbeats) {
       often(judge(heartbeats, Detector(detect::FixedTimeout{conditions.timeout}))),
       in_seconds(more), often(judge(heartbeats, Detector(detect::FixedTimeout{more}))));
   plot.x = {"until a crash is found, on average", "s"};
-  plot.y = {"false alarms", "a day"};
-  plot.y.logarithmic = true;
+  plot.y = {.label = "false alarms", .unit = "a day", .logarithmic = true};
 
-  Curve theory{"a timeout"};
-  theory.role = Curve::Role::theory;
+  Curve theory{"a timeout", Curve::Role::theory};
   for (Duration wait = interval; wait <= slowest; wait = wait + milliseconds(25)) {
     theory.points.push_back(
         {detect::timeout_detection_s(interval, wait, conditions.loss, conditions.mean_delay),
@@ -119,10 +116,8 @@ Plot promise_plot(const Conditions& conditions, const Heartbeats& normal, const 
       "phi 8 promises one mistake in 100 million heartbeats; a heavy tail makes it one in {}",
       lab::number_text(std::round(1 / broken.back().share())));
   plot.x = {"phi at which the peer is suspected"};
-  plot.y = {"mistakes, of all heartbeats", "%"};
-  plot.y.logarithmic = true;
-  Curve promise{"the promise: 10^-phi"};
-  promise.role = Curve::Role::theory;
+  plot.y = {.label = "mistakes, of all heartbeats", .unit = "%", .logarithmic = true};
+  Curve promise{"the promise: 10^-phi", Curve::Role::theory};
   for (const int phi : phis)
     promise.points.push_back({static_cast<double>(phi), 100 * promised(phi)});
   plot.curves.push_back(std::move(promise));

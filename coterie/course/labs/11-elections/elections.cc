@@ -237,7 +237,7 @@ std::string finding(const Outages& outages, Duration spread) {
 }
 
 lab::Outcome run(const lab::Setup& setup) {
-  const auto nodes = static_cast<size_t>(setup.settings.whole("nodes"));
+  const auto nodes = setup.settings.whole<size_t>("nodes");
   const Duration spread = setup.settings.duration("spread");
   const Figure16 figure = measure_figure(setup);
   setup.at(0.3);

@@ -21,8 +21,7 @@ constexpr double percent = 100, ms_a_second = 1e3;
 constexpr double paper_patience_ms = ms_a_second * paper_patience.ns / 1e9;
 
 Curve curve_of(std::string name, const std::vector<double>& outages) {
-  Curve curve{std::move(name)};
-  curve.shape = Curve::Shape::line;
+  Curve curve{.name = std::move(name), .shape = Curve::Shape::line};
   for (const double ms : {50, 75, 100, 125, 150, 175, 200, 250, 300, 400, 500, 700, 1000, 1500,
                           2000, 3000, 5000, 7000, 9900})
     curve.points.push_back({ms, share_within(outages, ms)});
@@ -51,8 +50,7 @@ picture::Plot outages_plot(const Outages& outages, size_t nodes, Duration spread
         by, percent - share_within(outages.chosen, paper_patience_ms));
   if (spread.ns == 0)
     plot.title = fmt::format("{} nodes that all wait the same time: nobody is ever elected", nodes);
-  plot.x = {"after the leader's death", "ms"};
-  plot.x.logarithmic = true;
+  plot.x = {.label = "after the leader's death", .unit = "ms", .logarithmic = true};
   plot.y = {"have a leader again", "%"};
   plot.curves = {curve_of(fmt::format("waits differ by up to {}", by), outages.chosen)};
   if (spread.ns != 0) plot.curves.push_back(curve_of("all wait the same", outages.same));
@@ -66,10 +64,8 @@ picture::Plot splits_plot(const SplitVotes& measured, Duration spread) {
   picture::Plot plot;
   plot.title = fmt::format("Waits that differ by up to {}: {:.0f} % of first votes elect nobody",
                            lab::spoken(spread), percent * splits(measured.nodes, spread));
-  plot.x = {"waits differ by up to", "ms"};
-  plot.x.logarithmic = true;
-  plot.y = {"of first votes", "%"};
-  plot.y.low = 0;
+  plot.x = {.label = "waits differ by up to", .unit = "ms", .logarithmic = true};
+  plot.y = {.label = "of first votes", .unit = "%", .low = 0};
   Curve split{"nobody is elected"}, rivalled{"more than one stands"};
   const auto votes = static_cast<double>(measured.votes);
   for (const SplitVotes::Point& point : measured.points) {
@@ -111,12 +107,9 @@ picture::Plot cut_plot(const UnderCut& bully, const UnderCut& raft) {
         ms_a_second * (until - cut_at.seconds()));
   }
   plot.x = {"time", "s"};
-  plot.y = {"nodes that say they lead"};
-  plot.y.low = 0;
-  plot.y.high = 3;
+  plot.y = {.label = "nodes that say they lead", .low = 0, .high = 3};
   const auto steps = [](std::string name, const UnderCut& run) {
-    Curve curve{std::move(name)};
-    curve.shape = Curve::Shape::steps;
+    Curve curve{.name = std::move(name), .shape = Curve::Shape::steps};
     for (const UnderCut::Change& change : run.changes)
       curve.points.push_back({change.at_s, static_cast<double>(change.leaders)});
     curve.points.push_back({cut_end.seconds(), curve.points.back().y});
@@ -135,15 +128,13 @@ picture::Plot messages_plot() {
   for (const Notices who : {Notices::lowest, Notices::second_highest}) {
     const bool worst = who == Notices::lowest;
     Curve measured{worst ? "the lowest notices" : "the second highest notices"};
-    Curve theory = measured;
-    theory.role = Curve::Role::theory;
+    Curve theory{measured.name, Curve::Role::theory};
     for (size_t nodes = 3; nodes <= 12; ++nodes) {
       const auto n = static_cast<double>(nodes);
       measured.points.push_back({n, static_cast<double>(bully_messages(nodes, who))});
       theory.points.push_back({n, worst ? n * n - n - 1 : n - 2});
     }
-    plot.curves.push_back(std::move(theory));
-    plot.curves.push_back(std::move(measured));
+    plot.curves.insert(plot.curves.end(), {theory, measured});
   }
   return plot;
 }

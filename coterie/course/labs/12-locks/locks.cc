@@ -68,12 +68,10 @@ picture::Plot leases_plot(const Given& given, const Counted& course, uint64_t tu
       fmt::format("Under a lease of {}, {} % of the holders write when the lock is another's",
                   time_text(given.turn.lease_ms), percent_text(course.overwritten));
   plot.x = {"the lock is free again after", "s"};
-  plot.y = {"holders whose late write counts", "%"};
-  plot.y.low = 0;
+  plot.y = {.label = "holders whose late write counts", .unit = "%", .low = 0};
   plot.marks = {{static_cast<double>(given.turn.lease_ms) / 1e3, "as set"}};
   picture::Curve bare{"the lock alone"}, fenced{"with a fencing token"};
-  picture::Curve theory = bare;
-  theory.role = picture::Curve::Role::theory;
+  picture::Curve theory{bare.name, picture::Curve::Role::theory};
   // The same leases for all that are about as long, so that what moves is the mark.
   const double set_s = static_cast<double>(given.turn.lease_ms) / 1e3;
   const double unit_s = set_s >= 5 && set_s <= 90 ? 1 : set_s / 30;
@@ -86,8 +84,7 @@ picture::Plot leases_plot(const Given& given, const Counted& course, uint64_t tu
     const Given other = with_lease(units);
     const uint64_t own_seed = mix_seed(seed, static_cast<uint64_t>(units));
     const Counted alone = count(as_in_the_course(other), turns, own_seed);
-    bare.points.push_back({unit_s * units, 100 * alone.overwritten.share(),
-                           100 * alone.overwritten.standard_error(other.late())});
+    bare.points.push_back(lab::point_of(unit_s * units, alone.overwritten, other.late()));
     fenced.points.push_back(
         {unit_s * units, 100 * count(other, turns, own_seed).overwritten.share()});
   }
@@ -102,10 +99,9 @@ lab::Table cures_table(const Given& given) {
   Turn turn = given.turn;
   turn.work_ms = 0;
   turn.pause_ms = turn.lease_ms / 30 * 31;
-  lab::Table table;
-  table.title = fmt::format("A holder stands still for {}, under a lease of {}",
-                            time_text(turn.pause_ms), time_text(turn.lease_ms));
-  table.head = {"", "its late write", "its release"};
+  lab::Table table{fmt::format("A holder stands still for {}, under a lease of {}",
+                               time_text(turn.pause_ms), time_text(turn.lease_ms)),
+                   {"", "its late write", "its release"}};
   struct Cure {
     const char* name;
     bool owner_checked, fenced;

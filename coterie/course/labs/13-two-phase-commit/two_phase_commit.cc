@@ -80,8 +80,7 @@ picture::Plot waits_plot(const Given& given, const std::vector<Design>& designs)
 lab::Table failures_table(const std::vector<Design>& designs) {
   lab::Table table{
       "Steps at which a failure blocks the transfer or splits the decision",
-      {"", "steps", "crash blocks", "crash splits", "partition blocks", "partition splits"},
-      {}};
+      {"", "steps", "crash blocks", "crash splits", "partition blocks", "partition splits"}};
   for (const Design& design : designs) {
     table.lines.push_back({design.name});
     for (const uint64_t count : {design.steps, design.crash.blocked, design.crash.split,
@@ -141,8 +140,7 @@ void add_money(const Given& given, const lab::Setup& setup, lab::Outcome& outcom
   lab::Table table{fmt::format("{} transfers, while {} of the messages are lost",
                                lab::number_text(static_cast<double>(setup.runs)),
                                lab::spoken(100 * given.loss, "%")),
-                   {"", "done", "not done", "half done", "change of the total"},
-                   {}};
+                   {"", "done", "not done", "half done", "change of the total"}};
   const auto measure = [&](const char* name, Protocol protocol, bool crashes) {
     const Transfers all = run_transfers(protocol, given, setup.runs, crashes);
     table.lines.push_back({name, std::to_string(all.complete.hits),
@@ -186,7 +184,7 @@ picture::Plot clocks_plot(const Given& given, const Reads& trusting, const Reads
     with.points.push_back({x, 100 * read_after_commit(other, count).stale.share()});
     other.commit_wait = false;
     const lab::Share stale = read_after_commit(other, count).stale;
-    without.points.push_back({x, 100 * stale.share(), 100 * stale.standard_error(expected)});
+    without.points.push_back(lab::point_of(x, stale, expected));
   }
   plot.marks = {{static_cast<double>(given.uncertainty_ms), "this run"}};
   plot.curves = {std::move(theory), std::move(without), std::move(with)};
@@ -215,7 +213,7 @@ void add_clocks(const Given& given, uint64_t runs, lab::Outcome& outcome) {
 
 lab::Outcome run(const lab::Setup& setup) {
   const lab::Settings& settings = setup.settings;
-  const Given given{.participants = static_cast<uint64_t>(settings.whole("accounts")),
+  const Given given{.participants = settings.whole<uint64_t>("accounts"),
                     .delay = milliseconds(settings.whole("delay")),
                     .timeout = settings.duration("timeout"),
                     .repair = settings.duration("repair"),

@@ -58,11 +58,10 @@ void add_curves(const Duels& duels, Duration delay, Duration backoff, picture::P
     const double share = theory::undecided_after(rounds, in_ms(delay), in_ms(backoff));
     const lab::Share& seen = duels.undecided[rounds];
     const auto x = static_cast<double>(rounds);
-    measured.points.push_back({x, 100 * seen.share(), 100 * seen.standard_error(share)});
+    measured.points.push_back(lab::point_of(x, seen, share));
     expected.points.push_back({x, 100 * share});
   }
-  plot.curves.push_back(std::move(expected));
-  plot.curves.push_back(std::move(measured));
+  plot.curves.insert(plot.curves.end(), {expected, measured});
 }
 
 // Returns what a duel without a backoff chooses.
@@ -111,9 +110,7 @@ void add_rows(const Given& given, const Measured& one, std::vector<Row>& rows) {
 }
 
 lab::Table comparison(const AllMeasured& all) {
-  lab::Table table;
-  table.title = "The same network, the same timeout";
-  table.head = {""};
+  lab::Table table{"The same network, the same timeout", {""}};
   for (const Measured& one : all) table.head.push_back(name_of(one.protocol));
   const auto add = [&](const char* what, std::string (*cell)(const Measured&)) {
     table.lines.push_back({what, cell(all[0]), cell(all[1]), cell(all[2])});
@@ -135,8 +132,8 @@ lab::Table comparison(const AllMeasured& all) {
 
 Given given_by(const lab::Setup& setup) {
   const lab::Settings& settings = setup.settings;
-  return {.nodes = static_cast<size_t>(settings.whole("nodes")),
-          .dead = static_cast<size_t>(settings.whole("dead")),
+  return {.nodes = settings.whole<size_t>("nodes"),
+          .dead = settings.whole<size_t>("dead"),
           .delay = settings.duration("delay"),
           .timeout = settings.duration("timeout"),
           .backoff = setup.breaks("no-backoff") ? Duration() : settings.duration("backoff"),

@@ -66,11 +66,10 @@ picture::Plot sizes_plot(const Given& given, const lab::Share& smallest, uint64_
                          : disagreements(resized(given, n, needed), runs, mix_seed(seed, n));
       const double share = theory::disagreement(n, f, needed);
       const auto x = static_cast<double>(n);
-      measured.points.push_back({x, 100 * seen.share(), 100 * seen.standard_error(share)});
+      measured.points.push_back(lab::point_of(x, seen, share));
       expected.points.push_back({x, 100 * share});
     }
-    plot.curves.push_back(std::move(expected));
-    plot.curves.push_back(std::move(measured));
+    plot.curves.insert(plot.curves.end(), {expected, measured});
   }
   return plot;
 }
@@ -103,11 +102,10 @@ std::string verdict_text(const Verdict& verdict) {
 
 // Returns in how many of the cases a guarantee was broken.
 uint64_t add_lies(const Given& given, uint64_t seed, lab::Outcome& outcome) {
-  lab::Table table;
-  table.title =
+  lab::Table table{
       fmt::format("{} of {} replicas lying: how long until Ann and Ben have a true answer",
-                  given.liars, given.group.replicas);
-  table.head = {"a liar", "as the primary", "as a backup"};
+                  given.liars, given.group.replicas),
+      {"a liar", "as the primary", "as a backup"}};
   uint64_t disagree = 0, forged = 0, wrong = 0, unanswered = 0, deposed = 0, harmful = 0;
   Duration under_silence;
   for (const auto& [lie, name] : lies) {
@@ -173,7 +171,7 @@ picture::Run story_of(const Given& given, const std::string& scene) {
 }
 
 Given given_by(const lab::Setup& setup) {
-  const auto f = static_cast<size_t>(setup.settings.whole("liars"));
+  const auto f = setup.settings.whole<size_t>("liars");
   Given given{.group = {3 * f + 1},
               .liars = setup.breaks("one-more-liar") ? f + 1 : f,
               .delay = setup.settings.duration("delay"),

@@ -28,10 +28,10 @@ using ByPolicy = std::map<Policy, Observed>;
 Options options_of(const lab::Setup& setup, Policy policy) {
   Options options;
   options.pool.policy = policy;
-  options.servers = static_cast<uint32_t>(setup.settings.whole("servers"));
+  options.servers = setup.settings.whole<uint32_t>("servers");
   options.slowdown = setup.settings.real("slowdown");
   options.load = setup.settings.real("load") / 100;
-  options.room = static_cast<uint32_t>(setup.settings.whole("room"));
+  options.room = setup.settings.whole<uint32_t>("room");
   options.knows_speeds = !setup.breaks("homogeneous");
   if (setup.breaks("per-connection")) options.connections = options.servers + 2;
   if (setup.breaks("stale-counts")) options.report_interval = milliseconds(200);
@@ -127,8 +127,7 @@ lab::Table policies_table(const lab::Setup& setup, const ByPolicy& seen) {
   lab::Table table{setup.breaks("homogeneous")
                        ? "No policy is told which server is slow"
                        : "Only the weighted policies are told which server is slow",
-                   {"", "mean", "99th percentile", "refused", "sent to the slow server"},
-                   {}};
+                   {"", "mean", "99th percentile", "refused", "sent to the slow server"}};
   for (const auto& [policy, one] : seen) {
     table.lines.push_back({policy_name(policy), spoken(one.response_ms.mean(), "ms"),
                            fmt::format("{:.0f} ms", one.p99_ms()),

@@ -116,8 +116,7 @@ void measure_processes(Options options, Duration length, uint64_t seed, lab::Out
       static_cast<uint64_t>(std::ceil(1e3 * length.seconds() / mean_gap_ms(options)));
   lab::Table table{fmt::format("{} real processes, {} requests for each policy ({})",
                                options.servers, requests, real::machine_text()),
-                   {"", "mean", "99th percentile", "refused", "to the slow one"},
-                   {}};
+                   {"", "mean", "99th percentile", "refused", "to the slow one"}};
   uint64_t unanswered = 0;
   for (const Policy policy : {Policy::round_robin, Policy::weighted_round_robin,
                               Policy::least_connections, Policy::random_two}) {

@@ -34,9 +34,9 @@ struct Given {
 
 Given given_by(const lab::Setup& setup) {
   Given given;
-  given.nodes = static_cast<uint32_t>(setup.settings.whole("nodes"));
-  given.joining = static_cast<uint32_t>(setup.settings.whole("joining"));
-  given.virtual_nodes = static_cast<uint32_t>(setup.settings.whole("virtual"));
+  given.nodes = setup.settings.whole<uint32_t>("nodes");
+  given.joining = setup.settings.whole<uint32_t>("joining");
+  given.virtual_nodes = setup.settings.whole<uint32_t>("virtual");
   given.trials = {setup.breaks("one-position") ? 1 : given.virtual_nodes, setup.runs, setup.seed};
   if (setup.breaks("modulo")) given.ring = Scheme::modulo;
   if (setup.breaks("by-index")) given.ring = Scheme::ring_by_index;
@@ -63,11 +63,9 @@ picture::Plot moves_plot(const Given& given) {
       if (before % step != 0) continue;
       const Moves moves = observe_moves(modulo ? Scheme::modulo : given.ring, nodes_from(1, before),
                                         nodes_from(1, after), given.for_a_point(before));
-      measured.points.push_back(
-          {1.0 * before, moves.percent.mean(), moves.percent.standard_error()});
+      measured.points.push_back(lab::point_of(1.0 * before, moves.percent));
     }
-    plot.curves.push_back(std::move(theory));
-    plot.curves.push_back(std::move(measured));
+    plot.curves.insert(plot.curves.end(), {theory, measured});
   }
   return plot;
 }
@@ -76,8 +74,7 @@ void add_moves(const Given& given, lab::Outcome& outcome) {
   const uint32_t grown = given.nodes + given.joining;
   const std::vector<NodeId> before = nodes_from(1, given.nodes);
   lab::Table table{"Keys that move",
-                   {"", fmt::format("{} to {} nodes", given.nodes, grown), "node 1 leaves"},
-                   {}};
+                   {"", fmt::format("{} to {} nodes", given.nodes, grown), "node 1 leaves"}};
   const auto join_and_leave = [&](const char* name, Scheme scheme) {
     const Moves join = observe_moves(scheme, before, nodes_from(1, grown), given.trials);
     const Moves leave = observe_moves(scheme, before, nodes_from(2, given.nodes), given.trials);
@@ -139,7 +136,7 @@ double add_evenness(const Given& given, lab::Outcome& outcome) {
     Trials trials = given.for_a_point(count);
     trials.virtual_nodes = count;
     const lab::Sample fullest = observe_fullest(given.nodes, trials);
-    measured.points.push_back({1.0 * count, fullest.mean(), fullest.standard_error()});
+    measured.points.push_back(lab::point_of(1.0 * count, fullest));
   }
   plot.curves = {std::move(theory), std::move(measured)};
   outcome.plots.push_back(std::move(plot));
@@ -163,8 +160,7 @@ void add_orders(const Given& given, lab::Outcome& outcome) {
   lab::Table table{fmt::format("A table of orders on {} nodes", given.nodes),
                    {"partitioned by", "new orders to the busiest",
                     fmt::format("{} orders of a customer", orders_read),
-                    fmt::format("{} successive orders", orders_read)},
-                   {}};
+                    fmt::format("{} successive orders", orders_read)}};
   const auto observe = [&](const char* name, Layout layout) {
     const Accesses seen =
         observe_orders(layout, given.nodes, 8 * given.trials.count, given.trials.seed);

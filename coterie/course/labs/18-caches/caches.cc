@@ -46,7 +46,7 @@ void add_stampede(const lab::Setup& setup, lab::Outcome& outcome) {
   const caching::Crowd crowd{setup.settings.real("rate"), setup.settings.duration("query"),
                              setup.breaks("one-client")};
   const bool coalesce = !setup.breaks("no-coalescing");
-  lab::Table table{"What one expiry costs", {"", "queries", "reads that wait"}, {}};
+  lab::Table table{"What one expiry costs", {"", "queries", "reads that wait"}};
   const auto measure = [&](const Policy& policy) {
     Stampede found = stampede(policy, crowd, setup.runs, mix_seed(setup.seed, table.lines.size()));
     table.lines.push_back({policy.name, fmt::format("{:.1f}", found.queries.mean()),
@@ -113,8 +113,7 @@ void add_expiry(const lab::Setup& setup, lab::Outcome& outcome) {
     const uint64_t trials = trials_per_run * setup.runs / (ttl == set ? 1 : 4);
     const lab::Share stale =
         caching::stale_hits(ttl, change, trials, mix_seed(setup.seed, 20 + measured.points.size()));
-    measured.points.push_back(
-        {ttl.seconds(), 100 * stale.share(), 100 * stale.standard_error(expected(ttl))});
+    measured.points.push_back(lab::point_of(ttl.seconds(), stale, expected(ttl)));
     if (ttl == set)
       outcome.rows.push_back(example(simulated("expiry alone: hits that are stale", stale,
                                                expected(ttl), "1 - (1 - e^-w)/w")));
@@ -138,8 +137,7 @@ void add_far_copy(const lab::Setup& setup, lab::Outcome& outcome) {
   lab::Table table{
       fmt::format("A copy near its readers, {} from the database and at times cut off for {}",
                   lab::spoken(distance.round_trip), lab::spoken(ttl * 2)),
-      {"", "hits", "stale reads", "stalest", "slowest read", "slowest write"},
-      {}};
+      {"", "hits", "stale reads", "stalest", "slowest read", "slowest write"}};
   const auto measure = [&](const char* name, Coherence coherence, Duration time_to_live) {
     const caching::Staleness found = far_copy({name, {}, {coherence, time_to_live}}, distance,
                                               setup.runs, mix_seed(setup.seed, 12));
@@ -161,8 +159,7 @@ void add_far_copy(const lab::Setup& setup, lab::Outcome& outcome) {
 
 void add_writes(const lab::Setup& setup, lab::Outcome& outcome) {
   lab::Table table{"A counter is written and read back 25 times; then its cache dies",
-                   {"", "a write takes", "database writes", "queries", "writes lost"},
-                   {}};
+                   {"", "a write takes", "database writes", "queries", "writes lost"}};
   const auto lost = [&](const char* name, cache::Writes writes) {
     const caching::Written found = caching::write_and_crash(writes);
     table.lines.push_back({name, lab::spoken(found.write_ms.mean(), "ms"),
@@ -181,7 +178,7 @@ void add_writes(const lab::Setup& setup, lab::Outcome& outcome) {
 }
 
 void add_eviction(const lab::Setup& setup, lab::Outcome& outcome) {
-  const auto capacity = static_cast<size_t>(setup.settings.whole("capacity"));
+  const auto capacity = setup.settings.whole<size_t>("capacity");
   const double skew = setup.settings.real("skew");
   const lab::Share found = caching::hits(keys, capacity, skew, !setup.breaks("oldest-first"),
                                          reads_per_run * setup.runs, mix_seed(setup.seed, 13));

@@ -157,7 +157,7 @@ picture::Run draw(const std::string& scene, LockMistakes mistakes, const Workers
 }
 
 lab::Outcome run(const lab::Setup& setup) {
-  const auto n = static_cast<uint64_t>(setup.settings.whole("nodes"));
+  const auto n = setup.settings.whole<uint64_t>("nodes");
   const LockMistakes mistakes{.no_yield = setup.breaks("no-yield"),
                               .small_sets = setup.breaks("small-sets"),
                               .old_list = setup.breaks("old-list"),

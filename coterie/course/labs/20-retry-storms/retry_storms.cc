@@ -37,11 +37,10 @@ Options options_of(const lab::Settings& settings, Strategy strategy) {
   Options options;
   options.load = settings.real("load") / 100;
   options.stall = settings.duration("stall");
-  options.retry = {
-      .base = settings.duration("backoff"),
-      .cap = seconds(60),
-      .attempts = strategy == Strategy::once ? 1 : static_cast<int>(settings.whole("attempts")),
-      .attempt_timeout = settings.duration("timeout")};
+  options.retry = {.base = settings.duration("backoff"),
+                   .cap = seconds(60),
+                   .attempts = strategy == Strategy::once ? 1 : settings.whole<int>("attempts"),
+                   .attempt_timeout = settings.duration("timeout")};
   // What the server does in half a timeout: whoever is let in is answered in time.
   const auto limit = static_cast<uint32_t>(options.retry.attempt_timeout.ns / options.work.ns / 2);
   if (strategy == Strategy::budget) options.budget = {.percent = settings.whole("budget")};
@@ -112,12 +111,11 @@ picture::Plot time_plot(const ByStrategy& seen, bool answers) {
     for (uint32_t second = 0; second < flow.answers.size(); ++second) {
       const lab::Sample count = runs.of(
           [&](const Observed& one) { return (answers ? one.answers : one.attempts)[second]; });
-      measured.points.push_back({second + 0.5, count.mean(), count.standard_error()});
+      measured.points.push_back(lab::point_of(second + 0.5, count));
       theory.points.push_back(
           {second + 0.5, capacity * (answers ? flow.answers : flow.attempts)[second]});
     }
-    plot.curves.push_back(std::move(theory));
-    plot.curves.push_back(std::move(measured));
+    plot.curves.insert(plot.curves.end(), {theory, measured});
   }
   const double last = plot.curves[1].points.back().y, calls = capacity * set.load;
   plot.title =
@@ -134,8 +132,7 @@ picture::Plot time_plot(const ByStrategy& seen, bool answers) {
 
 lab::Table strategies_table(const ByStrategy& seen) {
   lab::Table table{"In 30 s; each of the last four is added to backoff and jitter",
-                   {"", "calls answered", "retries", "done too late", "runs without recovery"},
-                   {}};
+                   {"", "calls answered", "retries", "done too late", "runs without recovery"}};
   for (const auto& [strategy, runs] : seen) {
     table.lines.push_back({name_of(strategy),
                            fmt::format("{:.0f} %", runs.answered_percent().mean()),

@@ -93,7 +93,7 @@ void add_remedies(const lab::Setup& setup, const Costs& costs, lab::Outcome& out
   const auto saved = [&](size_t i) {
     return fmt::format("{:.1f} %", 100 * (1 - after[i] / before));
   };
-  lab::Table table{"What helps the loop", {"", "it takes", "saved"}, {}};
+  lab::Table table{"What helps the loop", {"", "it takes", "saved"}};
   table.lines.resize(after.size());
   for (size_t i = 0; i < after.size(); ++i)
     table.lines[i] = {names[i], rounded_time(after[i]), saved(i)};

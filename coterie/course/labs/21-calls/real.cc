@@ -67,8 +67,7 @@ std::vector<std::string> times_line(std::string name, const real::Summary& time,
 // The times of several kinds of call, each relative to the first.
 struct CallTimes {
   lab::Table table{fmt::format("Measured: one call ({})", real::machine_text()),
-                   {"", "median", "least", "most", "function calls"},
-                   {}};
+                   {"", "median", "least", "most", "function calls"}};
   double first_s = 0;
   uint64_t wrong = 0;
 
@@ -183,8 +182,7 @@ Result<void> measure_thousand(lab::Outcome& outcome) {
   COTERIE_TRY(pair, real::tcp_pair());
   COTERIE_TRY(server, real::Worker::start([&] { return serve(pair.server); }));
   lab::Table table{"Measured: 1,000 items over loopback TCP",
-                   {"", "median", "least", "most", "times one call"},
-                   {}};
+                   {"", "median", "least", "most", "times one call"}};
   uint64_t wrong = 0;
   double first_s = 0;
   for (const Plan& plan : {Plan{"one call", items, items}, Plan{"pipelined", items, 1, items},
@@ -206,8 +204,7 @@ Result<void> measure_thousand(lab::Outcome& outcome) {
 
 Result<void> measure_sizes(lab::Outcome& outcome) {
   lab::Table table{"Measured: a stream over loopback TCP, scaled to 1 GB",
-                   {"message", "calls of send()", "time", "sender's processor", "MB/s"},
-                   {}};
+                   {"message", "calls of send()", "time", "sender's processor", "MB/s"}};
   picture::Curve curve{"loopback TCP"};
   uint64_t incomplete = 0;
   for (size_t size = 1; size <= 10'000'000; size *= 10) {

@@ -66,7 +66,7 @@ std::vector<Account> example_accounts() {
 
 Result<void> measure_encodings(lab::Outcome& outcome) {
   const std::vector<Account> accounts = example_accounts();
-  lab::Table table{"Measured: a record of five fields", {"", "size", "encode", "decode"}, {}};
+  lab::Table table{"Measured: a record of five fields", {"", "size", "encode", "decode"}};
   uint64_t changed = 0;
   for (const Encoding& encoding : {Encoding{"binary", to_wire<Account>, from_wire<Account>},
                                    Encoding{"JSON", to_json, from_json}}) {

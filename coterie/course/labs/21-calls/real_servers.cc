@@ -119,8 +119,7 @@ Result<std::vector<std::string>> table_line(const Server& server, size_t connect
 
 Result<void> measure_servers(lab::Outcome& outcome) {
   lab::Table table{"Measured: two servers, and what a request costs them",
-                   {"", "connections", "requests/s", "processor", "context switches"},
-                   {}};
+                   {"", "connections", "requests/s", "processor", "context switches"}};
   uint64_t wrong = 0;
   for (const size_t connections : {10, 100, 1000}) {
     for (const Server& server :

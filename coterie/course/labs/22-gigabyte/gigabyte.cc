@@ -26,7 +26,7 @@ using picture::Curve;
 
 Transfer transfer_of(const lab::Settings& settings) {
   return {1e9, 1e6 * settings.real("bandwidth"), settings.duration("round-trip").seconds(),
-          static_cast<size_t>(1e3 * static_cast<double>(settings.whole("window")) / chunk_bytes)};
+          static_cast<size_t>(1e3 * settings.whole<double>("window") / chunk_bytes)};
 }
 
 Compression compression_of(const lab::Settings& settings) {
@@ -159,7 +159,7 @@ Method method_of(const lab::Setup& setup) {
 // Returns the share of the file's size that travels, with the best of the block sizes.
 double add_changes(const lab::Setup& setup, lab::Outcome& outcome) {
   constexpr uint32_t claimed_block = 400;
-  const auto edits = static_cast<double>(setup.settings.whole("edits"));
+  const auto edits = setup.settings.whole<double>("edits");
   const uint64_t files = setup.runs / 50;
   Random random(mix_seed(setup.seed, 2));
   Curve measured{"checksums and changes"}, theory{measured.name, Curve::Role::theory};
@@ -174,8 +174,7 @@ double add_changes(const lab::Setup& setup, lab::Outcome& outcome) {
       different += traffic.identical ? 0 : 1;
       if (block == claimed_block) literal.add(traffic.literal_bytes);
     }
-    measured.points.push_back(
-        {static_cast<double>(block), kilobytes.mean(), kilobytes.standard_error()});
+    measured.points.push_back(lab::point_of(static_cast<double>(block), kilobytes));
   }
   for (int step = 16; step <= 41; ++step) {
     const double block = portable_pow(10, step / 10.0);

@@ -122,8 +122,7 @@ double speed_of(Convert convert, const Codec& codec, const Blocks& in, Blocks& o
 
 Result<void> measure_codecs(lab::Outcome& outcome) {
   lab::Table table{fmt::format("Measured: compression ({})", real::machine_text()),
-                   {"", "ratio", "compress, MB/s", "decompress, MB/s"},
-                   {}};
+                   {"", "ratio", "compress, MB/s", "decompress, MB/s"}};
   uint64_t changed = 0;
   for (const auto& [name, next] :
        {std::pair("JSON log", &log_line), std::pair("CSV of numbers", &numbers_line),
@@ -191,8 +190,7 @@ Result<double> send_sample(const Socket& socket, const Codec& codec, const Block
 Result<void> measure_transfers(lab::Outcome& outcome) {
   const Blocks blocks = sample(log_line);
   lab::Table table{"Measured: the JSON log over throttled loopback TCP, scaled to 1 GB",
-                   {"", "100 Mbit/s", "1 Gbit/s", "10 Gbit/s"},
-                   {}};
+                   {"", "100 Mbit/s", "1 Gbit/s", "10 Gbit/s"}};
   uint64_t wrong = 0;
   for (const Codec& codec : codecs) {
     COTERIE_TRY(pair, real::tcp_pair());

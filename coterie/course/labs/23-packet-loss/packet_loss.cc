@@ -125,9 +125,7 @@ void add_sweep(const Given& given, uint64_t runs, uint64_t seed,
 }
 
 lab::Table latency_table(Cases& cases) {
-  lab::Table table;
-  table.title = "One write at a time";
-  table.head = {"", "late", "median", "99 %", "99.9 %"};
+  lab::Table table{"One write at a time", {"", "late", "median", "99 %", "99.9 %"}};
   for (Case& one : cases) {
     const auto within = [&](double share) {
       return one.latencies.unanswered > 0
@@ -189,8 +187,8 @@ Given set_by(const lab::Setup& setup) {
           .burst = settings.duration("burst"),
           .delay = settings.duration("delay"),
           .retransmit = settings.duration("retransmit"),
-          .nodes = static_cast<size_t>(settings.whole("nodes")),
-          .clients = static_cast<uint64_t>(settings.whole("clients")),
+          .nodes = settings.whole<size_t>("nodes"),
+          .clients = settings.whole<uint64_t>("clients"),
           .sends_once = setup.breaks("reliable-network"),
           .ignores_numbers = setup.breaks("no-numbers"),
           .waits_for_all = setup.breaks("wait-for-all")};

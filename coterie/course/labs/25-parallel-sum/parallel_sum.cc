@@ -36,12 +36,11 @@ struct Given {
 Given given_by(const lab::Setup& setup) {
   const lab::Settings& settings = setup.settings;
   Given given;
-  given.terms = static_cast<uint64_t>(settings.whole("terms"));
+  given.terms = settings.whole<uint64_t>("terms");
   if (setup.breaks("same-range")) given.how = Split::same_range;
   if (setup.breaks("no-remainder")) given.how = Split::no_remainder;
-  given.pool = {static_cast<size_t>(settings.whole("processes")),
-                static_cast<size_t>(settings.whole("cores")), settings.duration("start"),
-                settings.duration("work"), setup.breaks("one-lock")};
+  given.pool = {settings.whole<size_t>("processes"), settings.whole<size_t>("cores"),
+                settings.duration("start"), settings.duration("work"), setup.breaks("one-lock")};
   return given;
 }
 
@@ -101,8 +100,7 @@ double add_totals(const Given& given, lab::Outcome& outcome) {
 // Returns how many different sums 1 to 8 processes find with doubles.
 size_t add_digits(const lab::Setup& setup, const Given& given, lab::Outcome& outcome) {
   lab::Table table{"The same sum by 1 to 8 processes",
-                   {"processes", "the course's", "added as doubles", "added exactly"},
-                   {}};
+                   {"processes", "the course's", "added as doubles", "added exactly"}};
   std::set<double> rounded, exact;
   uint64_t missing = 0;
   for (size_t processes = 1; processes <= 8; ++processes) {

@@ -103,8 +103,7 @@ void measure(const lab::Setup& setup, Split how, lab::Outcome& outcome) {
       {{100'000}, {1'000'000}, {4'000'000}, {10'000'000}, {1'000'000, true}}};
   lab::Table table{
       fmt::format("Measured: the speed-up of 1 to 8 processes ({})", real::machine_text()),
-      {"terms", "plain loop", "1", "2", "3", "4", "5", "6", "7", "8", "serial share"},
-      {}};
+      {"terms", "plain loop", "1", "2", "3", "4", "5", "6", "7", "8", "serial share"}};
   picture::Plot plot{"", {"processes"}, {"speed-up", "", false, 0}, {}, {}};
   uint64_t wrong = 0;
   double best = 0;

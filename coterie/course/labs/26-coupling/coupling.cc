@@ -44,7 +44,7 @@ struct Trials {
 
 Trials designs_of(const lab::Setup& setup) {
   const lab::Settings& settings = setup.settings;
-  const auto workers = static_cast<size_t>(settings.whole("workers"));
+  const auto workers = settings.whole<size_t>("workers");
   const double work = settings.duration("work").seconds(),
                turn = settings.duration("increment").seconds();
   const Duration round_trip = settings.duration("round-trip");
@@ -105,10 +105,6 @@ double chance_of_leader(const Trials& trials) {
   return 1 / static_cast<double>(trials.server.meant.workers + 3);
 }
 
-picture::PlotPoint point_of(double seconds, const lab::Share& share) {
-  return {1e3 * seconds, 100 * share.share(), 100 * share.standard_error(share.share())};
-}
-
 picture::Plot crash_plot(const Trials& trials) {
   const TriedRaft& raft = trials.raft;
   const double end_s = 3 * raft.replicated.service.timeout.seconds();
@@ -126,7 +122,8 @@ picture::Plot crash_plot(const Trials& trials) {
         {tried->name, Curve::Role::theory, {{0, expected}, {1e3 * end_s, expected}}});
     plot.curves.push_back({tried->name,
                            Curve::Role::measured,
-                           {point_of(end_s / 2, tried->stopped), point_of(end_s, tried->stopped)}});
+                           {lab::point_of(1e3 * (end_s / 2), tried->stopped),
+                            lab::point_of(1e3 * end_s, tried->stopped)}});
   }
   Curve measured{"Raft"}, theory{"Raft", Curve::Role::theory};
   for (int step = 0; step <= 60; ++step) {
@@ -137,7 +134,7 @@ picture::Plot crash_plot(const Trials& trials) {
     if (step % 5 != 0) continue;
     lab::Share waiting = raft.stopped;
     for (const double pause_s : raft.pauses_s) waiting.hits += pause_s > after_s ? 1 : 0;
-    measured.points.push_back(point_of(after_s, waiting));
+    measured.points.push_back(lab::point_of(1e3 * after_s, waiting));
   }
   plot.curves.insert(plot.curves.end(), {theory, measured});
   return plot;
@@ -152,8 +149,7 @@ picture::Plot scaling_plot(const Trials& trials, uint64_t runs, Random& random) 
       Tried other{"", {}, tried->built};
       other.built.workers = workers;
       try_design(other, 1 + runs / (4 * workers), random);
-      measured.points.push_back(
-          {static_cast<double>(workers), other.per_ms.mean(), other.per_ms.standard_error()});
+      measured.points.push_back(lab::point_of(static_cast<double>(workers), other.per_ms));
     }
     Design design = tried->meant;
     for (design.workers = 1; design.workers <= workers_max;

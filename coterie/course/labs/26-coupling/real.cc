@@ -152,10 +152,9 @@ Result<std::string> after_server_dies(const Way& way, uint64_t& wrong) {
 Result<void> measure_ways(const lab::Setup& setup, lab::Outcome& outcome) {
   COTERIE_TRY(cluster, real::Cluster::start());
   lab::Table rates{fmt::format("Measured: increments a millisecond ({})", real::machine_text()),
-                   {"", "one takes", "1 worker", "2", "4", "8"},
-                   {}};
-  lab::Table crashes{
-      "Measured: kill -9 at the worst moment", {"", "of a worker", "of the server or leader"}, {}};
+                   {"", "one takes", "1 worker", "2", "4", "8"}};
+  lab::Table crashes{"Measured: kill -9 at the worst moment",
+                     {"", "of a worker", "of the server or leader"}};
   picture::Plot plot{"", {}, {"an increment takes", "nanoseconds", true}, {{"one worker"}}, {}};
   std::vector<picture::PlotPoint>& points = plot.curves[0].points;
   uint64_t wrong = 0;

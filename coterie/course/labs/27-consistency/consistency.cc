@@ -112,8 +112,7 @@ picture::Plot overtaking_plot(const lab::Share& leaderless, const lab::Share& ca
     for (const int ms : {0, 5, 15, 30}) {
       const lab::Share missed =
           ms == 0 ? at_once : converse(design, milliseconds(ms), at_once.count / 2, setup).missed;
-      curve.points.push_back({static_cast<double>(ms), 100 * missed.share(),
-                              100 * missed.standard_error(missed.share())});
+      curve.points.push_back(lab::point_of(static_cast<double>(ms), missed));
     }
     return curve;
   };
@@ -147,8 +146,7 @@ picture::Plot models_plot(const Surveys& surveys) {
                          .shape = picture::Curve::Shape::bars};
     for (const Consistency model : shown) {
       const lab::Share& share = of(surveys, design).by(model);
-      curve.points.push_back({static_cast<double>(curve.points.size()), 100 * share.share(),
-                              100 * share.standard_error(share.share())});
+      curve.points.push_back(lab::point_of(static_cast<double>(curve.points.size()), share));
     }
     plot.curves.push_back(std::move(curve));
   }
@@ -156,8 +154,8 @@ picture::Plot models_plot(const Surveys& surveys) {
 }
 
 lab::Table stores_table(const Surveys& surveys) {
-  lab::Table table{
-      "The histories that each model allows, and what the clients wait for that", {""}, {}};
+  lab::Table table{"The histories that each model allows, and what the clients wait for that",
+                   {""}};
   table.head.insert(table.head.end(), store_names.begin(), store_names.end());
   const auto add_line = [&](std::string_view name, const auto& cell) {
     table.lines.push_back({std::string(name)});
@@ -174,8 +172,8 @@ lab::Table stores_table(const Surveys& surveys) {
 
 lab::Table history_table(NamedHistory named) {
   for (checker::Operation& one : named.history) one.calls[0].key.resize(1);
-  lab::Table table{
-      "One history: " + named.text({0, 1, 2, 3, 4}), {"model", "allows it", "demands"}, {}};
+  lab::Table table{"One history: " + named.text({0, 1, 2, 3, 4}),
+                   {"model", "allows it", "demands"}};
   for (const checker::ConsistencyInfo& info : consistency_models) {
     table.lines.push_back({std::string(info.name), allows(info.model, named) ? "yes" : "no",
                            std::string(info.demand)});

@@ -34,7 +34,7 @@ Download download_of(const lab::Setup& setup, Architecture architecture) {
     return milliseconds(std::llround(1e3 * file_megabits / rate));
   };
   return {.architecture = architecture,
-          .users = static_cast<uint64_t>(setup.settings.whole("users")),
+          .users = setup.settings.whole<uint64_t>("users"),
           .origin_time = time_at(origin_rate),
           .user_time = time_at(setup.settings.real("upload")),
           .pieces = setup.breaks("one-piece") ? 1 : setup.settings.whole("pieces"),
@@ -54,8 +54,7 @@ Curve download_curve(Download download, const lab::Setup& setup, Downloaded& las
       last = observe(download, mix_seed(setup.seed, i));
       time.add(minutes(last.took));
     }
-    curve.points.push_back(
-        {static_cast<double>(download.users), time.mean(), time.standard_error()});
+    curve.points.push_back(lab::point_of(static_cast<double>(download.users), time));
   }
   return curve;
 }
@@ -64,7 +63,7 @@ void add_downloads(const lab::Setup& setup, lab::Outcome& outcome) {
   const Download given = download_of(setup, client_server);
   const double origin = minutes(given.origin_time), user = minutes(given.user_time);
   const auto users = static_cast<double>(given.users),
-             pieces = static_cast<double>(setup.settings.whole("pieces"));
+             pieces = setup.settings.whole<double>("pieces");
   Curve central{architecture_names[client_server], Curve::Role::theory},
       least{"lower bound for peers", Curve::Role::theory};
   for (int n = 1; n <= users; ++n) {
@@ -73,8 +72,8 @@ void add_downloads(const lab::Setup& setup, lab::Outcome& outcome) {
   }
   picture::Plot plot{
       "", {"users"}, {"time until all users have the file", "min", false, 0}, {central, least}, {}};
-  lab::Table table{
-      "Work done by the origin and the tracker", {"", "copies sent", "tracker's answers"}, {}};
+  lab::Table table{"Work done by the origin and the tracker",
+                   {"", "copies sent", "tracker's answers"}};
   for (const Architecture architecture : all_three) {
     Downloaded last;
     const Curve& curve =
@@ -123,8 +122,7 @@ void add_downloads(const lab::Setup& setup, lab::Outcome& outcome) {
 
 void add_dying_centre(const lab::Setup& setup, lab::Outcome& outcome) {
   lab::Table table{"Origin and tracker die once each piece has reached one of 8 users",
-                   {"", "copies sent", "users who finish", "a user who joins later"},
-                   {}};
+                   {"", "copies sent", "users who finish", "a user who joins later"}};
   for (const Architecture architecture : all_three) {
     Download download = download_of(setup, architecture);
     download.users = 8;
@@ -150,7 +148,7 @@ void add_dying_centre(const lab::Setup& setup, lab::Outcome& outcome) {
 }
 
 void add_services(const lab::Setup& setup, lab::Outcome& outcome) {
-  const auto parts = static_cast<size_t>(setup.settings.whole("services"));
+  const auto parts = setup.settings.whole<size_t>("services");
   const double down = setup.settings.real("down") / 100,
                paused = setup.settings.real("paused") / 100;
   const auto pages = [&](size_t processes, bool crash) {
@@ -174,8 +172,7 @@ void add_services(const lab::Setup& setup, lab::Outcome& outcome) {
     };
     Curve curve{std::move(name), Curve::Role::measured, {}, Curve::Shape::bars};
     for (const lab::Share& share : {usual.slow, opposite(usual.complete), opposite(crashed.shown)})
-      curve.points.push_back({static_cast<double>(curve.points.size()), 100 * share.share(),
-                              100 * share.standard_error(share.share())});
+      curve.points.push_back(lab::point_of(static_cast<double>(curve.points.size()), share));
     return curve;
   };
   outcome.plots.push_back(

@@ -163,8 +163,7 @@ lab::Row measure(lab::Table& table) {
 void add_real_calls(lab::Outcome& outcome) {
   lab::Table table{fmt::format("Microseconds a call on this machine ({}): median and range",
                                real::machine_text()),
-                   {"", "1 at a time", "8", "64", "bytes a call"},
-                   {}};
+                   {"", "1 at a time", "8", "64", "bytes a call"}};
   outcome.rows.push_back(measure<RestEnd>(table));
   outcome.rows.push_back(measure<GrpcEnd>(table));
   outcome.tables.push_back(table);

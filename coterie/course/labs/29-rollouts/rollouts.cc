@@ -32,10 +32,10 @@ std::string name_of(Strategy strategy) {
 }
 
 Options options_of(const lab::Settings& settings) {
-  return {.servers = static_cast<uint32_t>(settings.whole("servers")),
-          .rate = static_cast<uint32_t>(settings.whole("rate")),
+  return {.servers = settings.whole<uint32_t>("servers"),
+          .rate = settings.whole<uint32_t>("rate"),
           .bug = settings.real("bug") / 100,
-          .alarm = static_cast<uint32_t>(settings.whole("alarm")),
+          .alarm = settings.whole<uint32_t>("alarm"),
           .restart = settings.duration("restart"),
           .reaction = settings.duration("reaction"),
           .bake = settings.duration("bake")};
@@ -100,7 +100,7 @@ picture::Plot bugs_plot(const lab::Setup& setup, Options options) {
     theory.points.push_back({percent, expect_failures(Strategy::canary, options).mean});
     if (theory.points.size() % 2 == 1) continue;
     const Runs runs = repeat(setup, Strategy::canary, options, setup.runs / 4);
-    measured.points.push_back({percent, runs.failures.mean(), runs.failures.standard_error()});
+    measured.points.push_back(lab::point_of(percent, runs.failures));
     if (percent != 5) continue;
     plot.title =
         fmt::format("A bug in 5 % of the requests passes the canary in {:.0f} % of the runs",
@@ -137,8 +137,7 @@ void add_good_release(const lab::Setup& setup, Options options, const ByStrategy
   options.bug = 0;
   lab::Table table{"A release with the bug, and one without",
                    {"", "bad: failed", "undone after", "good: failed", "done after", "machines",
-                    "fewest serving"},
-                   {}};
+                    "fewest serving"}};
   for (const auto& [strategy, runs] : bad) {
     const Rollout good = roll_out(strategy, options, mistakes_of(setup), setup.seed);
     table.lines.push_back({name_of(strategy), fmt::format("{:.0f}", runs.failures.mean()),
@@ -176,12 +175,11 @@ void add_versions(const lab::Setup& setup, uint32_t servers, lab::Outcome& outco
 }
 
 void add_sites(const lab::Setup& setup, lab::Outcome& outcome) {
-  const auto sites = static_cast<uint32_t>(setup.settings.whole("sites"));
+  const auto sites = setup.settings.whole<uint32_t>("sites");
   const double load = setup.settings.real("load") / 100;
   lab::Table table{
       fmt::format("One of {} sites at {} load is drained", sites, lab::spoken(100 * load, "%")),
-      {"", "moved", "load of the others", "sessions refused"},
-      {}};
+      {"", "moved", "load of the others", "sessions refused"}};
   const auto refused_percent = [&](const char* name, bool careful) {
     const SiteDrain drain = drain_site(sites, load, careful);
     table.lines.push_back({name, fmt::format("{} %", drain.moved_percent),

@@ -125,7 +125,7 @@ void add_moves(const lab::Setup& setup, lab::Outcome& outcome) {
 }
 
 void add_random_identifiers(const lab::Setup& setup, lab::Outcome& outcome) {
-  const auto bits = static_cast<int>(setup.settings.whole("bits"));
+  const auto bits = setup.settings.whole<int>("bits");
   const double values = std::ldexp(1.0, bits);
   const std::vector<double> firsts =
       first_collisions(bits, setup.breaks("cloned"), 2 * setup.runs, mix_seed(setup.seed, 3));
@@ -143,7 +143,7 @@ void add_random_identifiers(const lab::Setup& setup, lab::Outcome& outcome) {
     if (i % 3 != 0) continue;
     lab::Share share;
     for (const double first : firsts) share.add(first <= drawn);
-    measured.points.push_back({drawn, 100 * share.share(), 100 * share.standard_error(expected)});
+    measured.points.push_back(lab::point_of(drawn, share, expected));
   }
   outcome.plots.push_back(
       {fmt::format("Of {} possible identifiers, one repeats after {} on average",
@@ -156,8 +156,7 @@ void add_random_identifiers(const lab::Setup& setup, lab::Outcome& outcome) {
 
 lab::Table widths_table() {
   lab::Table table{"By the formula: how many random identifiers may be made",
-                   {"random bits", "a risk of 1 in a million", "of 1 in 2"},
-                   {}};
+                   {"random bits", "a risk of 1 in a million", "of 1 in 2"}};
   for (const int bits : {32, 64, 122}) {
     const auto count = [&](double risk) {
       const double drawn = std::floor(drawn_for_collision(risk, std::ldexp(1.0, bits)));

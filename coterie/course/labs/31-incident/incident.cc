@@ -40,7 +40,7 @@ std::string writes_text(const lab::Sample& sample) {
 Script script_of(const lab::Setup& setup) {
   return {setup.settings.duration("partition"),
           setup.breaks("quiet-drill") ? Duration() : setup.settings.duration("writes-on"),
-          static_cast<double>(setup.settings.whole("rate"))};
+          setup.settings.whole<double>("rate")};
 }
 
 Deployment deployment_of(const lab::Setup& setup, size_t index) {
@@ -101,8 +101,7 @@ picture::Plot divergence_plot(const Designs& designs, Duration partition) {
 lab::Table designs_table(const Designs& designs, int64_t calls) {
   lab::Table table{
       fmt::format("The same partition in four designs; a page makes {} writes in a row", calls),
-      {"", "confirmed, then missing", "down for", "page time before", "page time after"},
-      {}};
+      {"", "confirmed, then missing", "down for", "page time before", "page time after"}};
   const auto page = [&](double write_ms) {
     return spoken(Duration{std::llround(write_ms * 1e6) * calls});
   };
@@ -128,7 +127,7 @@ std::vector<lab::Row> rows_of(const Designs& designs, const lab::Setup& setup) {
                  far = settings.duration("delay");
   const std::optional<bool> failover = fails_over(partition, timeout);
   const bool moved = failover.value_or(false);
-  const double missing = moved ? unreplicated_writes(static_cast<double>(settings.whole("rate")),
+  const double missing = moved ? unreplicated_writes(settings.whole<double>("rate"),
                                                      settings.duration("writes-on"), partition)
                                : 0;
   const auto none_missing = [](const char* name, const Measured& design, const char* why) {

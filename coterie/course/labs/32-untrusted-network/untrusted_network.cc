@@ -36,10 +36,6 @@ secure::Protection protection_of(size_t level, const lab::Setup& setup) {
           .window = setup.breaks("no-window") ? 1u : 64u};
 }
 
-picture::PlotPoint point_of(double x, const lab::Share& share) {
-  return {x, 100 * share.share(), 100 * share.standard_error(share.share())};
-}
-
 // What Eve can do does not depend on how often she tries: here she alters or repeats every payment.
 lab::Answer answer_with_mac(const lab::Setup& setup) {
   const Payments got = send_payments(protection_of(mac, setup), {.tamper = 0.5}, 100, setup.seed);
@@ -56,8 +52,7 @@ void add_payments(const lab::Setup& setup, lab::Outcome& outcome) {
   const auto share = [&](uint64_t hits) { return lab::Share{hits, setup.runs}; };
   picture::Plot plot{"", {"protected by"}, {"of all payments", "%", false, 0, 100}, {}, {}};
   lab::Table table{fmt::format("Of {} payments", lab::number_text(static_cast<double>(setup.runs))),
-                   {"protected by"},
-                   {}};
+                   {"protected by"}};
   for (const char* name : {"damaged, paid", "read by Eve", "altered, paid", "paid twice"}) {
     plot.curves.push_back({name, Curve::Role::measured, {}, Curve::Shape::bars});
     table.head.emplace_back(name);

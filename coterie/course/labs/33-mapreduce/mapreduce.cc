@@ -41,15 +41,12 @@ std::vector<NodeId> place_in_one_rack(const mr::Racks& racks, Random& random) {
   return holders;
 }
 
-uint32_t whole(const lab::Setup& setup, std::string_view name) {
-  return static_cast<uint32_t>(setup.settings.whole(name));
-}
-
 Plan plan_of(const lab::Setup& setup) {
   Plan plan;
-  plan.racks = {whole(setup, "racks"), whole(setup, "machines")};
-  plan.blocks = whole(setup, "blocks") * plan.racks.workers();
-  plan.words = whole(setup, "words");
+  plan.racks = {setup.settings.whole<uint32_t>("racks"),
+                setup.settings.whole<uint32_t>("machines")};
+  plan.blocks = setup.settings.whole<uint32_t>("blocks") * plan.racks.workers();
+  plan.words = setup.settings.whole<uint32_t>("words");
   plan.timeout = setup.settings.duration("timeout");
   plan.seed = setup.seed;
   plan.slowdown = setup.breaks("equal-machines") ? 1 : setup.settings.real("slowdown");
@@ -102,8 +99,7 @@ picture::Plot progress_plot(const Plan& plan, const Jobs& jobs) {
 
 lab::Table jobs_table(const Jobs& jobs) {
   lab::Table table{"The same text, counted four times",
-                   {"", "time", "map tasks", "backups", "bytes sent", "\"the\""},
-                   {}};
+                   {"", "time", "map tasks", "backups", "bytes sent", "\"the\""}};
   const auto add = [&](const char* name, const JobRun& job) {
     table.lines.push_back(
         {name, time_of(job), std::to_string(job.map_attempts()), std::to_string(job.backups),
@@ -194,7 +190,7 @@ void add_block_rows(const lab::Setup& setup, const Plan& plan, std::vector<Row>&
 }
 
 void add_iterations(const lab::Setup& setup, lab::Outcome& outcome) {
-  const uint32_t count = whole(setup, "iterations"), death = count / 2;
+  const uint32_t count = setup.settings.whole<uint32_t>("iterations"), death = count / 2;
   const Keep keep = setup.breaks("no-persist")   ? Keep::nothing
                     : setup.breaks("no-lineage") ? Keep::no_lineage
                                                  : Keep::in_memory;

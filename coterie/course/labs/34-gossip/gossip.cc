@@ -34,11 +34,11 @@ constexpr Variant repaired{"push that stops, and anti-entropy", Style::push, tru
 
 rumours::Group group_of(const Variant& variant, const lab::Setup& setup) {
   rumours::Group group{{}, setup.settings.real("loss"), setup.breaks("neighbours")};
-  group.options.nodes = static_cast<uint64_t>(setup.settings.whole("nodes"));
+  group.options.nodes = setup.settings.whole<uint64_t>("nodes");
   group.options.style = variant.style;
   group.options.seed =
       mix_seed(setup.seed, variant.stops ? 3 : static_cast<uint64_t>(variant.style));
-  if (variant.stops) group.options.interest.k = static_cast<uint32_t>(setup.settings.whole("k"));
+  if (variant.stops) group.options.interest.k = setup.settings.whole<uint32_t>("k");
   if (variant.anti_entropy && !setup.breaks("no-repair")) group.options.anti_entropy_every = 10;
   return group;
 }
@@ -52,8 +52,7 @@ struct Measured {
   Curve curve() const {
     Curve points{name};
     for (const lab::Sample& one : informed_percent)
-      points.points.push_back(
-          {static_cast<double>(points.points.size()), one.mean(), one.standard_error()});
+      points.points.push_back(lab::point_of(static_cast<double>(points.points.size()), one));
     return points;
   }
   std::vector<std::string> line() const {
@@ -92,12 +91,11 @@ Row against_chain(std::string name, const lab::Sample& sample, lab::Moments theo
 }
 
 void add_spreading(const lab::Setup& setup, lab::Outcome& outcome) {
-  const auto nodes = static_cast<size_t>(setup.settings.whole("nodes"));
+  const auto nodes = setup.settings.whole<size_t>("nodes");
   const double loss = setup.settings.real("loss");
   picture::Plot plot{"", {"round"}, {"nodes that know", "%", false, 0, 100}, {}, {}};
   lab::Table table{"Until all know, or nobody calls any more",
-                   {"", "rounds", "messages a node", "never hear it"},
-                   {}};
+                   {"", "rounds", "messages a node", "never hear it"}};
   constexpr const char* growth[] = {"log2 n + ln n", "log2 n + log2 ln n", "log3 n + log2 ln n"};
   for (const Variant& variant : lasting) {
     const Measured measured = measure(variant, setup);
@@ -119,7 +117,7 @@ void add_spreading(const lab::Setup& setup, lab::Outcome& outcome) {
   const Measured alone = measure(stopping, setup), backed = measure(repaired, setup);
   // Only a caller that hears "knew it" may stop.
   const lab::Moments residue =
-      rumours::residue(nodes, (1 - loss) / static_cast<double>(setup.settings.whole("k")));
+      rumours::residue(nodes, (1 - loss) / setup.settings.whole<double>("k"));
   outcome.rows.push_back(against_chain(alone.name + ": never hear it", alone.missed_percent,
                                        {100 * residue.mean, 1e4 * residue.variance}, "%",
                                        "s = e^-(k+1)(1-s)"));
@@ -142,10 +140,9 @@ void add_spreading(const lab::Setup& setup, lab::Outcome& outcome) {
 }
 
 void add_trees(const lab::Setup& setup, lab::Outcome& outcome) {
-  const auto size = [&](std::string_view name) {
-    return static_cast<size_t>(setup.settings.whole(name));
-  };
-  const rumours::TableSizes sizes{size("keys"), size("value"), size("branches")};
+  const rumours::TableSizes sizes{setup.settings.whole<size_t>("keys"),
+                                  setup.settings.whole<size_t>("value"),
+                                  setup.settings.whole<size_t>("branches")};
   const std::vector<rumours::Repair> repairs =
       repair_with_trees(sizes, !setup.breaks("keys-only"), setup.seed);
   Curve measured{"Merkle tree"}, expected{"Merkle tree", Curve::Role::theory},

@@ -84,8 +84,7 @@ Result<void> measure_indexes(const Servers& servers, lab::Outcome& outcome) {
   lab::Table table{
       fmt::format("PostgreSQL: finding one of {} rows, and inserting {} more",
                   count_text(indexed_rows), count_text(inserted_rows)),
-      {"indexes", "their size", "find: pages", "time", "insert: log records", "log bytes", "time"},
-      {}};
+      {"indexes", "their size", "find: pages", "time", "insert: log records", "log bytes", "time"}};
   const auto add = [&](lab::Row row) {
     outcome.rows.push_back(real::row(example(std::move(row))));
   };
@@ -131,8 +130,7 @@ Result<void> measure_graph(const Servers& servers, uint64_t seed, lab::Outcome& 
   const std::vector<uint64_t> reached = breadth_first(friends);
   lab::Table table{fmt::format("PostgreSQL: friends of friends, among {} people who know {} each",
                                count_text(people), friends_each),
-                   {"hops", "people reached", "rows with UNION", "rows with UNION ALL"},
-                   {}};
+                   {"hops", "people reached", "rows with UNION", "rows with UNION ALL"}};
   uint64_t wrong = 0;
   for (uint64_t hops = 2; hops <= hops_most; hops += 2) {
     COTERIE_TRY(n, servers.numbers(

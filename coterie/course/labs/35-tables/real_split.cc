@@ -136,8 +136,7 @@ Result<void> transfer_in_two_phases(const Servers& servers, const Work& work) {
 }
 
 Result<void> add_plans(const Servers& servers, lab::Outcome& outcome) {
-  lab::Table table{
-      "PostgreSQL: the partitions that a query reads", {"WHERE", "scans in EXPLAIN"}, {}};
+  lab::Table table{"PostgreSQL: the partitions that a query reads", {"WHERE", "scans in EXPLAIN"}};
   for (const auto& [condition, expected] : {std::pair{"region = 'EU'", 1},
                                             {"region = 'US'", 1},
                                             {"lower(region) = 'eu'", 2},
@@ -205,7 +204,7 @@ Result<void> add_refusals(const Servers& servers, lab::Outcome& outcome) {
     CREATE TABLE users (id int PRIMARY KEY, name text NOT NULL, email text UNIQUE);
     CREATE TABLE posts (author int REFERENCES users);
     INSERT INTO users VALUES (1, 'Alice', 'alice@example.com'), (2, 'Bob', 'bob@example.com');)"));
-  lab::Table table{"PostgreSQL: what it refuses", {"attempt", "answer"}, {}};
+  lab::Table table{"PostgreSQL: what it refuses", {"attempt", "answer"}};
   uint64_t unexpected = 0;
   for (const Attempt& one : attempts) {
     const Result<std::string> done = servers.sql(east, one.script);
@@ -261,8 +260,7 @@ Result<void> measure_split(const Servers& servers, const Work& work, const Desig
   COTERIE_TRY(careless, run_work(servers, work, Design::careless()));
   COTERIE_TRY(damage, run_work(servers, work, design));
   const Damage model_careless = simulate(work, Design::careless()), model = simulate(work, design);
-  lab::Table table{
-      "PostgreSQL: the same work", {"", "without precautions", "this lab's design"}, {}};
+  lab::Table table{"PostgreSQL: the same work", {"", "without precautions", "this lab's design"}};
   uint64_t different = 0;
   for (const DamageKind& kind : damage_kinds) {
     table.lines.push_back(

@@ -32,7 +32,7 @@ struct Given {
 
 Given given_by(const lab::Setup& setup) {
   Given given;
-  given.customers = static_cast<uint64_t>(setup.settings.whole("customers"));
+  given.customers = setup.settings.whole<uint64_t>("customers");
   given.moves = static_cast<uint64_t>(
       std::llround(setup.settings.real("moves") * static_cast<double>(given.customers)));
   given.share_in_us = setup.settings.real("us");
@@ -70,7 +70,7 @@ lab::Row add_moves(const lab::Setup& setup, const Given& given, lab::Outcome& ou
   Curve ours{"this lab's design"};
   for (size_t step = 0; step <= plot_steps; ++step) {
     const auto moves = static_cast<double>(moves_at(step));
-    careless.points.push_back({moves, missed[step].mean(), missed[step].standard_error()});
+    careless.points.push_back(lab::point_of(moves, missed[step]));
     theory.points.push_back({moves, expected_missed_percent(given, moves)});
     ours.points.push_back(
         {moves, given.percent(missed_after(work, moves_at(step), given.design.check))});
@@ -92,7 +92,7 @@ lab::Outcome run(const lab::Setup& setup) {
   const Damage damage = simulate(work, given.design), careless = simulate(work, Design::careless());
 
   lab::Outcome outcome;
-  lab::Table table{"One day's work", {"", "without precautions", "this lab's design"}, {}};
+  lab::Table table{"One day's work", {"", "without precautions", "this lab's design"}};
   for (const DamageKind& kind : damage_kinds) {
     table.lines.push_back(
         {kind.name, std::to_string(careless.*kind.count), std::to_string(damage.*kind.count)});
