@@ -27,7 +27,7 @@ const Row& Outcome::row(std::string_view name) const {
 
 Answer answer_from(const Row& row) {
   auto [measured, theory] = spoken(row);
-  return {std::move(measured), std::move(theory), {}};
+  return {std::move(measured), std::move(theory)};
 }
 
 Setup standard_setup(const Lab& lab) {

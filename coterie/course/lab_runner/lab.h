@@ -62,9 +62,9 @@ struct Story {
 
 // The answer to a question, as this run has it.
 struct Answer {
-  std::string measured;          // "99.23 %"
-  std::string theory;            // likewise; empty where theory is silent
-  std::optional<size_t> choice;  // which of the choices is right
+  std::string measured;               // "99.23 %"
+  std::string theory;                 // likewise; empty where theory is silent
+  std::optional<size_t> choice = {};  // which of the choices is right
 };
 
 struct Outcome {

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/written_number.h"
+
 namespace coterie::lab {
 
 namespace {
@@ -95,7 +97,7 @@ std::string spoken(Duration duration) {
 
 std::string spoken(const Parameter& parameter, const std::string& typed) {
   if (parameter.kind == Parameter::Kind::duration) {
-    const auto duration = parse_duration(typed);
+    const auto duration = read_duration(typed);
     return duration ? spoken(*duration) : typed;
   }
   const bool whole = parameter.kind == Parameter::Kind::whole;
@@ -111,19 +113,26 @@ std::string predicted_text(const Row& row) {
   return amount_text(*row.predicted, row.unit, row.standard_error);
 }
 
+std::vector<std::string_view> split_at(std::string_view text, char separator) {
+  std::vector<std::string_view> parts;
+  while (!text.empty()) {
+    parts.push_back(text.substr(0, text.find(separator)));
+    text.remove_prefix(std::min(parts.back().size() + 1, text.size()));
+  }
+  return parts;
+}
+
 std::string wrapped(std::string_view text, size_t width, std::string_view indent) {
   std::string out(indent);
   size_t column = indent.size();
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(' '), text.size());
-    if (column > indent.size() && column + end + 1 > width) {
+  for (const std::string_view word : split_at(text, ' ')) {
+    if (column > indent.size() && column + word.size() + 1 > width) {
       out += fmt::format("\n{}", indent);
       column = indent.size();
     }
     if (column > indent.size()) out += ' ', column += 1;
-    out += text.substr(0, end);
-    column += end;
-    text.remove_prefix(std::min(end + 1, text.size()));
+    out += word;
+    column += word.size();
   }
   return out + "\n";
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "coterie/base/time.h"
 #include "coterie/course/lab_runner/parameter.h"
@@ -33,6 +34,9 @@ std::string predicted_text(const Row& row);  // empty: nothing is predicted
 
 // Lines of at most `width` columns where the words allow it, each ended and begun with `indent`.
 std::string wrapped(std::string_view text, size_t width = 100, std::string_view indent = "");
+
+// The parts between the separators; an empty one at the end is left out.
+std::vector<std::string_view> split_at(std::string_view text, char separator);
 
 std::string_view kind_word(Row::Kind kind);     // "closed_form"
 std::string_view claim_sign(Row::Claim claim);  // "=", "~", "<=", ">=", ""

@@ -69,11 +69,7 @@ std::unexpected<Error> unread(const Parameter& parameter, const Error& why) {
                                           parameter.range(), parameter.meaning));
 }
 
-std::string real_text(double value) { return fmt::format("{}", value); }
-
 }  // namespace
-
-Result<Duration> parse_duration(std::string_view text) { return read_duration(text); }
 
 std::string duration_text(Duration duration) {
   if (duration.ns == 0) return "0s";
@@ -92,32 +88,25 @@ std::string duration_text(Duration duration) {
 
 Parameter whole(std::string name, std::string meaning, int64_t standard, int64_t low, int64_t high,
                 std::string unit) {
-  Parameter parameter{std::move(name), std::move(meaning), std::to_string(standard)};
+  Parameter parameter = real(std::move(name), std::move(meaning), std::to_string(standard),
+                             static_cast<double>(low), static_cast<double>(high), std::move(unit));
   parameter.kind = Parameter::Kind::whole;
-  parameter.low = static_cast<double>(low);
-  parameter.high = static_cast<double>(high);
-  parameter.unit = std::move(unit);
   return parameter;
 }
 
 Parameter real(std::string name, std::string meaning, std::string standard, double low, double high,
                std::string unit) {
-  Parameter parameter{std::move(name), std::move(meaning), std::move(standard)};
-  parameter.low = low;
-  parameter.high = high;
-  parameter.unit = std::move(unit);
-  return parameter;
+  return {
+      std::move(name), std::move(meaning), std::move(standard), Parameter::Kind::real, low, high,
+      std::move(unit)};
 }
 
 Parameter duration(std::string name, std::string meaning, std::string standard,
                    std::string_view low, std::string_view high) {
-  Parameter parameter{std::move(name), std::move(meaning), std::move(standard)};
-  parameter.kind = Parameter::Kind::duration;
-  const Result<Duration> least = parse_duration(low), most = parse_duration(high);
+  const Result<Duration> least = read_duration(low), most = read_duration(high);
   COTERIE_ASSERT(least && most);
-  parameter.low = least->seconds();
-  parameter.high = most->seconds();
-  return parameter;
+  return {std::move(name),           std::move(meaning), std::move(standard),
+          Parameter::Kind::duration, least->seconds(),   most->seconds()};
 }
 
 Parameter choice(std::string name, std::string meaning, std::vector<std::string> choices) {
@@ -133,7 +122,7 @@ std::string Parameter::range() const {
     case Kind::whole:
       return fmt::format("a whole number from {:.0f} to {:.0f}", low, high);
     case Kind::real:
-      return fmt::format("a number from {} to {}", real_text(low), real_text(high));
+      return fmt::format("a number from {} to {}", low, high);
     case Kind::duration:
       return fmt::format("a time from {} to {}", duration_text({std::llround(low * 1e9)}),
                          duration_text({std::llround(high * 1e9)}));
@@ -176,7 +165,7 @@ Result<void> Settings::set(std::string_view name, std::string_view text) {
       break;
     }
     case Parameter::Kind::duration: {
-      const Result<Duration> duration = parse_duration(text);
+      const Result<Duration> duration = read_duration(text);
       if (!duration) return unread(*parameter, duration.error());
       value.whole = duration->ns;
       value.number = duration->seconds();

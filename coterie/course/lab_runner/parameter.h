@@ -37,8 +37,7 @@ Parameter duration(std::string name, std::string meaning, std::string standard,
 // The first is the default.
 Parameter choice(std::string name, std::string meaning, std::vector<std::string> choices);
 
-Result<Duration> parse_duration(std::string_view text);  // Fault::invalid
-std::string duration_text(Duration duration);            // "1.5s"; parse_duration() reads it back
+std::string duration_text(Duration duration);  // "1.5s"; read_duration() reads it back
 
 // The values of one run. Asking for a name or kind that the lab does not have stops the program.
 class Settings {

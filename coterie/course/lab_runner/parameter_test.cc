@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "coterie/base/text/written_number.h"
+
 namespace coterie::lab {
 
 namespace {
@@ -91,15 +93,15 @@ TEST(Parameter, DurationsAreWrittenShort) {
   EXPECT_EQ(duration_text(seconds(120)), "2m");
   EXPECT_EQ(duration_text(seconds(86'400)), "1d");
   EXPECT_EQ(duration_text({}), "0s");
-  EXPECT_EQ(parse_duration("4194304.042s")->ns, 4'194'304'042'000'000);
-  EXPECT_EQ(parse_duration(".5s")->ns, 500'000'000);
+  EXPECT_EQ(read_duration("4194304.042s")->ns, 4'194'304'042'000'000);
+  EXPECT_EQ(read_duration(".5s")->ns, 500'000'000);
   for (const char* wrong : {"", "s", ".s", "1.s", "1.5.5s", "-1s", "1e3s", "3",
                             "99999999999999999999d", "101y", "36501d"})
-    EXPECT_FALSE(parse_duration(wrong)) << wrong;
+    EXPECT_FALSE(read_duration(wrong)) << wrong;
 }
 
 RC_GTEST_PROP(ParameterProperty, ADurationThatIsWrittenIsReadBack, (uint32_t ms)) {
-  const Result<Duration> read = parse_duration(duration_text(milliseconds(ms)));
+  const Result<Duration> read = read_duration(duration_text(milliseconds(ms)));
   RC_ASSERT(read.has_value());
   RC_ASSERT(*read == milliseconds(ms));
 }

@@ -11,14 +11,10 @@ namespace coterie::lab {
 namespace {
 
 raft::ClusterOptions cluster_options(const RaftServiceOptions& options) {
-  raft::ClusterOptions cluster;
-  cluster.seed = options.seed;
-  cluster.nodes = options.replicas;
+  raft::ClusterOptions cluster = bare_cluster(options.seed, options.replicas);
   cluster.delay_min = cluster.delay_max = options.delay;
   cluster.sync_min = cluster.sync_max = options.sync;
-  cluster.hello_interval = {};
   cluster.peer_down_seen = 0;  // the machine is gone, and no closed connection tells
-  cluster.watched = false;
   cluster.raft.heartbeat_interval = options.heartbeat();
   cluster.raft.election_timeout_min = options.timeout;
   // Raft refuses waits that are all the same; a nanosecond makes them so.
@@ -81,6 +77,15 @@ void make_leader(raft::RaftCluster& cluster, NodeId node) {
   };
   const bool in_time = cluster.run_until(leads, seconds(600));
   COTERIE_ASSERT(in_time);
+}
+
+raft::ClusterOptions bare_cluster(uint64_t seed, size_t nodes) {
+  raft::ClusterOptions options;
+  options.seed = seed;
+  options.nodes = nodes;
+  options.hello_interval = {};
+  options.watched = false;
+  return options;
 }
 
 }  // namespace coterie::lab

@@ -71,4 +71,7 @@ Outage observe_outage(const RaftServiceOptions& options);
 // Runs the cluster until this node can serve; whoever else is elected hands over to it.
 void make_leader(raft::RaftCluster& cluster, NodeId node);
 
+// A cluster whose nodes send nothing but Raft's messages. What comes out is judged by the lab.
+raft::ClusterOptions bare_cluster(uint64_t seed, size_t nodes);
+
 }  // namespace coterie::lab

@@ -197,12 +197,10 @@ std::string pictures_text(const std::vector<Compared>& all, size_t width) {
     }
     const size_t left = (each + gap) * static_cast<size_t>(&one - all.data());
     size_t row = 0;
-    for (size_t from = 0; from < drawn.size(); ++row) {
-      const size_t end = drawn.find('\n', from);
+    for (const std::string_view line : split_at(drawn, '\n')) {
       if (row == lines.size()) lines.emplace_back();
       lines[row].resize(std::max(lines[row].size(), left), ' ');
-      lines[row] += drawn.substr(from, end - from);
-      from = end + 1;
+      lines[row++] += line;
     }
   }
   for (const std::string& line : lines) out += (&line == lines.data() ? "\n" : "") + line + "\n";
@@ -219,21 +217,11 @@ struct ComparedRow {
   std::vector<const Row*> rows;
 };
 
-std::vector<std::string_view> words_of(std::string_view text) {
-  std::vector<std::string_view> words;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(' '), text.size());
-    words.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return words;
-}
-
 // What two names have in common: "3 copies, writable" and "4 copies, writable" are both
 // "... copies, writable". Empty: neither how they begin nor how they end.
 std::string common_name(const std::string& one, const std::string& other) {
   if (one == other) return one;
-  const std::vector<std::string_view> a = words_of(one), b = words_of(other);
+  const std::vector<std::string_view> a = split_at(one, ' '), b = split_at(other, ' ');
   const size_t shorter = std::min(a.size(), b.size());
   size_t first = 0, last = 0;
   while (first < shorter && a[first] == b[first]) first += 1;

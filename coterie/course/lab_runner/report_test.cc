@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/course/lab_runner/number_text.h"
 #include "coterie/course/lab_runner/test_lab.h"
 
 namespace coterie::lab {
@@ -28,11 +29,8 @@ TEST(Comparison, OfTwoHasTheirPicturesBesideEachOther) {
   const std::string text = compared({"0.1", "0.5"});
   EXPECT_THAT(text, ContainsRegex("\nIt rises +It rises\n"));
   EXPECT_THAT(text, ContainsRegex("loss=0.1 +expected +loss=0.5 +expected"));
-  for (size_t from = 0; from < text.size();) {
-    const size_t end = text.find('\n', from);
-    EXPECT_LE(end - from, ReportOptions{}.width);
-    from = end + 1;
-  }
+  for (const std::string_view line : split_at(text, '\n'))
+    EXPECT_LE(line.size(), ReportOptions{}.width);
 }
 
 TEST(Comparison, OfThreeHasThemBelowEachOther) {

@@ -10,6 +10,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/text/written_text.h"
+#include "coterie/course/lab_runner/number_text.h"
 
 namespace coterie::lab {
 
@@ -32,9 +33,7 @@ std::string plain_html(std::string_view markdown) {
 // "labs/12-locks/../glossary.md" -> "labs", "glossary.md"
 std::vector<std::string_view> names_in(std::string_view path) {
   std::vector<std::string_view> names;
-  while (!path.empty()) {
-    const std::string_view name = path.substr(0, path.find('/'));
-    path.remove_prefix(std::min(name.size() + 1, path.size()));
+  for (const std::string_view name : split_at(path, '/')) {
     if (name == "..") {
       if (!names.empty()) names.pop_back();
     } else if (!name.empty() && name != ".") {

@@ -262,9 +262,7 @@ std::string left_out(const RunParts& parts) {
 
 std::string story_of(const PageRun& run, size_t bytes_max) {
   if (!run.outcome.story) return "";
-  picture::PartOptions options;
-  options.bytes_max = bytes_max;
-  return picture::space_time_part(*run.outcome.story, options);
+  return picture::space_time_part(*run.outcome.story, {.bytes_max = bytes_max});
 }
 
 // The story of one run for all of them. What stands beside a story belongs to it.
@@ -335,16 +333,10 @@ std::string lab_page(const PageInput& input) {
   }
   if (size + least > page_bytes_max && input.runs.size() > 1) {
     COTERIE_COVERAGE_MARK("page too large: the first run alone");
-    return lab_page({input.lab,
-                     input.setup,
-                     {input.runs[input.standard]},
-                     0,
-                     {},
-                     input.readme,
-                     input.course,
-                     input.next,
-                     input.solutions,
-                     input.own_values});
+    PageInput alone = without_scenes(input);
+    alone.runs = {input.runs[input.standard]};
+    alone.standard = 0;
+    return lab_page(alone);
   }
   if (size + least > page_bytes_max) {
     COTERIE_COVERAGE_MARK("page too large: only the first plot");

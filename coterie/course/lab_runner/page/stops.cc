@@ -21,7 +21,7 @@ double rank_of(const Parameter& key, const Settings& others, const std::string& 
   const Settings settings = with(others, key, value);
   switch (key.kind) {
     case Parameter::Kind::whole:
-      return static_cast<double>(settings.whole(key.name));
+      return settings.whole<double>(key.name);
     case Parameter::Kind::real:
       return settings.real(key.name);
     case Parameter::Kind::duration:

@@ -9,23 +9,15 @@
 #include <fmt/format.h>
 
 #include "coterie/base/text/written_text.h"
+#include "coterie/course/lab_runner/number_text.h"
 
 namespace coterie::lab {
 
 namespace {
 
-std::vector<std::string_view> split(std::string_view text, char by) {
-  std::vector<std::string_view> parts;
-  while (!text.empty()) {
-    parts.push_back(text.substr(0, text.find(by)));
-    text.remove_prefix(std::min(parts.back().size() + 1, text.size()));
-  }
-  return parts;
-}
-
 // REQUIRES: `row` begins with "| ["
 Result<Lesson> parse_lesson(std::string_view row, const std::set<std::string>& above) {
-  std::vector<std::string_view> cells = split(without_blanks(row).substr(1), '|');
+  std::vector<std::string_view> cells = split_at(without_blanks(row).substr(1), '|');
   if (cells.size() != 5)
     return fail(Fault::invalid, "a row has five cells: lab, question, minutes, difficulty, after");
   for (std::string_view& cell : cells) cell = without_blanks(cell);
@@ -35,7 +27,7 @@ Result<Lesson> parse_lesson(std::string_view row, const std::set<std::string>& a
   if (std::from_chars(cells[2].data(), end, lesson.minutes).ptr != end || lesson.minutes == 0)
     return fail(Fault::invalid, fmt::format("'{}' is no number of minutes", cells[2]));
   lesson.difficulty = cells[3];
-  for (const std::string_view name : split(cells[4], ',')) {
+  for (const std::string_view name : split_at(cells[4], ',')) {
     const std::string& needed = lesson.prerequisites.emplace_back(without_blanks(name));
     if (!above.contains(needed))
       return fail(Fault::invalid, fmt::format("{} must be listed above {}", needed, lesson.lab));
@@ -61,7 +53,7 @@ Result<Syllabus> parse_syllabus(std::string_view readme) {
   std::set<std::string> listed;
   bool in_section = false;
   size_t number = 0;
-  for (const std::string_view line : split(readme, '\n')) {
+  for (const std::string_view line : split_at(readme, '\n')) {
     number += 1;
     if (line.starts_with("## ")) in_section = line == "## The labs";
     if (in_section && line.starts_with("### ")) {
