@@ -61,7 +61,7 @@ Observed observe(const lab::Setup& setup, double loss) {
   }
   for (uint64_t run = 0; run < std::max<uint64_t>(setup.runs / 20, 20); ++run) {
     const uint64_t seed = mix_seed(setup.seed, 1'000'000 + run);
-    found.confirmed.add(broadcast_confirmed(loss, seed, setup.breaks("send-once")).reached == 2);
+    found.confirmed.add(broadcast_confirmed(loss, seed, setup.breaks("send-once")) == 2);
     const RepairedDemo demo = run_repaired_demo(loss, seed, setup.breaks("no-catch-up"), false);
     found.message_ms.add(demo.message_ms);
     found.broadcast_ms.add(demo.broadcast_ms);
@@ -182,9 +182,9 @@ picture::Plot steps_plot(const Observed& found) {
                            100 * found.reached[2].share());
   if (found.arrived.share() == 1)
     plot.title = "No message is lost, but two nodes that write at once each take the other's value";
-  picture::Curve once{"sent once, as the course does"}, log{"through a log that all share"};
-  once.shape = log.shape = picture::Curve::Shape::bars;
-  log.role = picture::Curve::Role::other;
+  using picture::Curve;
+  Curve once{.name = "sent once, as the course does", .shape = Curve::Shape::bars};
+  Curve log{"through a log that all share", Curve::Role::other, {}, Curve::Shape::bars};
   const auto add = [&](const char* step, double hits, double repaired) {
     const auto x = static_cast<double>(plot.x.names.size());
     plot.x.names.emplace_back(step);

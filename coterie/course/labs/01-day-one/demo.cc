@@ -1,8 +1,6 @@
 // See demo.h.
 #include "coterie/course/labs/01-day-one/demo.h"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 
 #include "coterie/course/algorithms/link/reliable_link.h"
@@ -134,8 +132,8 @@ bool copies_differ(double loss, uint64_t seed, int writers) {
   return data != simulator.machine(second).data() || data != simulator.machine(third).data();
 }
 
-Confirmed broadcast_confirmed(double loss, uint64_t seed, bool once) {
-  Confirmed confirmed;
+uint64_t broadcast_confirmed(double loss, uint64_t seed, bool once) {
+  uint64_t reached = 0;
   for (const uint64_t target : {1, 2}) {
     sim::MessageSimulator<link::ReliableLink> simulator(network(loss, mix_seed(seed, target)));
     bool arrived = false;
@@ -151,10 +149,9 @@ Confirmed broadcast_confirmed(double loss, uint64_t seed, bool once) {
     simulator.input(first, link::Send{Payload::copy_of("System update available")});
     const bool in_time =
         simulator.run_until([&] { return arrived; }, once ? milliseconds(100) : seconds(600));
-    confirmed.reached += in_time ? 1 : 0;
-    confirmed.last_ms = std::max(confirmed.last_ms, 1e3 * Duration{simulator.now().ns}.seconds());
+    reached += in_time ? 1 : 0;
   }
-  return confirmed;
+  return reached;
 }
 
 }  // namespace coterie::labs

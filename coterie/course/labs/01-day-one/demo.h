@@ -34,10 +34,7 @@ CourseDemo run_course_demo(double loss, uint64_t seed, bool story, Duration long
 bool copies_differ(double loss, uint64_t seed, int writers);
 
 // A broadcast to two over reliable links: sent again until it is confirmed. `once`: the mistake.
-struct Confirmed {
-  uint64_t reached = 0;
-  double last_ms = 0;  // until the last of them had it
-};
-Confirmed broadcast_confirmed(double loss, uint64_t seed, bool once);
+// Returns how many it has reached.
+uint64_t broadcast_confirmed(double loss, uint64_t seed, bool once);
 
 }  // namespace coterie::labs

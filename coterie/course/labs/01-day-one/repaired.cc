@@ -85,28 +85,23 @@ class Repaired {
     return std::all_of(nodes.begin(), nodes.end(), [&](NodeId node) { return has(node, text); });
   }
   void propose(const std::string& text) {
-    until([&] {
+    const auto accepted = [&] {
       if (!cluster_.leader()) return false;
       texts_[cluster_.machine(cluster_.leader()).last_index().next()] = text;
       return cluster_.propose(cluster_.leader(), text);
-    });
+    };
+    const bool in_time = wait(accepted, seconds(600));
+    COTERIE_ASSERT(in_time);
   }
   raft::ClusterOptions options(double loss, uint64_t seed) {
-    raft::ClusterOptions options;
-    options.seed = seed;
+    raft::ClusterOptions options = lab::bare_cluster(seed, 3);
     options.delay_min = quickest, options.delay_max = slowest;
     options.loss = loss;
-    options.hello_interval = {};
-    options.watched = false;
     options.keep_notes = true;  // applied_text()
     options.on_message = [this](const raft::Transmitted& message) { heard(message); };
     return options;
   }
   Instant now() const { return {(cluster_.now() - began_).ns}; }
-  void until(const std::function<bool()>& holds) {
-    const bool in_time = wait(holds, seconds(600));
-    COTERIE_ASSERT(in_time);
-  }
   bool wait(const std::function<bool()>& holds, Duration limit) {
     return cluster_.run_until(
         [&] {

@@ -27,20 +27,12 @@ Job job_with_alone(Duration work, bool all_parallel) {
   return job;
 }
 
-std::vector<Speedup> fixed_job(const Job& job) {
-  std::vector<Speedup> points;
-  points.reserve(std::size(tried));
-  for (const size_t n : tried)
-    points.push_back({static_cast<double>(n), even_time_s(job, 1) / even_time_s(job, n)});
-  return points;
-}
-
-// With n machines there is n times as much to divide; how long would one have taken for it?
-std::vector<Speedup> growing_job(const Job& job) {
+// If it grows, n machines have n times as much to divide; how long would one have taken for it?
+std::vector<Speedup> speedups_of(const Job& job, bool grows) {
   std::vector<Speedup> points;
   for (const size_t n : tried) {
     Job larger = job;
-    larger.work = job.work * static_cast<int64_t>(n);
+    if (grows) larger.work = job.work * static_cast<int64_t>(n);
     points.push_back({static_cast<double>(n), even_time_s(larger, 1) / even_time_s(larger, n)});
   }
   return points;
@@ -61,8 +53,8 @@ std::vector<Case> observe_cases(const Found& found, bool all_parallel) {
     cases.push_back({std::move(name), law, std::move(law_name), points, Fits(points)});
   };
   const Job alone = job_with_alone(found.even.work, all_parallel);
-  add("a twentieth is for one alone", Law::Kind::amdahl, "Amdahl", fixed_job(alone));
-  add("... but the job grows", Law::Kind::gustafson, "Gustafson", growing_job(alone));
+  add("a twentieth is for one alone", Law::Kind::amdahl, "Amdahl", speedups_of(alone, false));
+  add("... but the job grows", Law::Kind::gustafson, "Gustafson", speedups_of(alone, true));
   add("handing out takes time", Law::Kind::gunther, "Gunther", speedups(found.even_s));
   add("parts are uneven, too", Law::Kind::gunther, "none", speedups(uneven_s(found)));
   return cases;

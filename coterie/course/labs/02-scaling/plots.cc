@@ -43,8 +43,8 @@ picture::Plot time_plot(const Found& found) {
   const double alone_s = found.even.work.seconds();
   const auto share = [&](double seconds) { return 100 * seconds / alone_s; };
   Curve even{"even parts"}, uneven{"uneven parts: wait for the slowest"};
-  Curve even_theory = even, uneven_theory = uneven;
-  even_theory.role = uneven_theory.role = Curve::Role::theory;
+  Curve even_theory{even.name, Curve::Role::theory},
+      uneven_theory{uneven.name, Curve::Role::theory};
   Curve upgraded{"course: one machine, upgraded", Curve::Role::course};
   for (size_t i = 0; i < tried.size(); ++i) {
     const double n = whole(tried[i]);

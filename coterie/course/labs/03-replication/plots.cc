@@ -27,10 +27,6 @@ namespace {
 
 constexpr double seconds_a_year = 8766 * 3600;
 
-std::string copies_text(size_t copies) {
-  return fmt::format("{} {}", copies, copies == 1 ? "copy" : "copies");
-}
-
 // The measured marks and the line of theory, of what is there or of what is missing.
 void add_curves(picture::Plot& plot, const Copies& found, const std::string& name,
                 lab::Share Placed::*measured, double PlacedTheory::*theory, bool missing) {
@@ -107,6 +103,10 @@ picture::Plot common_plot(const Group& group, uint64_t cycles, uint64_t seed) {
     plot.curves.insert(plot.curves.end(), {line, marks});
   }
   return plot;
+}
+
+std::string copies_text(size_t copies) {
+  return fmt::format("{} {}", copies, copies == 1 ? "copy" : "copies");
 }
 
 }  // namespace coterie::labs

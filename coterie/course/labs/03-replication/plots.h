@@ -19,7 +19,8 @@ struct Copies {
   std::vector<PlacedTheory> theory;
 };
 
-std::string percent(double share);  // "89.4 %", "99.9997 %": as many digits as say something
+std::string copies_text(size_t copies);  // "1 copy", "3 copies"
+std::string percent(double share);       // "89.4 %", "99.9997 %": as many digits as say something
 
 // Reading and writing an item, over its copies.
 picture::Plot copies_plot(const Copies& found, size_t copies);

@@ -44,9 +44,7 @@ Copies observe_copies(const lab::Setup& setup) {
   return found;
 }
 
-std::string named(size_t copies, const char* what) {
-  return fmt::format("{} {}, {}", copies, copies == 1 ? "copy" : "copies", what);
-}
+std::string named(size_t copies, const char* what) { return copies_text(copies) + ", " + what; }
 
 void add_copies(const Copies& found, size_t copies, std::vector<Row>& rows) {
   const char* readable =
@@ -142,15 +140,11 @@ std::string odds_text(double in_a_thousand_million) {
   return fmt::format("1 in {:.0f} million", std::round(1e3 / in_a_thousand_million / 10) * 10);
 }
 
-lab::Table course_table(const Copies& found, const std::vector<Row>& rows) {
-  const auto row = [&](std::string_view name) {
-    return *std::find_if(rows.begin(), rows.end(),
-                         [&](const Row& one) { return one.name == name; });
-  };
+lab::Table course_table(const Copies& found, const lab::Outcome& outcome) {
   const auto nines = [](double down_s) { return percent(1 - down_s / hours_a_year / 3600); };
   const size_t three = 3;
-  const Row two = row("down in a year, 2 of 3 needed");
-  const Row lost = row("all 3 disks lost, in 10^9 years");
+  const Row& two = outcome.row("down in a year, 2 of 3 needed");
+  const Row& lost = outcome.row("all 3 disks lost, in 10^9 years");
   return {"Three numbers of the course",
           {"", "it says", "right", "measured", "its mistake"},
           {{"readable, with 3 copies", "100 %", percent(found.theory[three].readable),
@@ -172,12 +166,12 @@ lab::Outcome run(const lab::Setup& setup) {
                     setup.settings.duration("repair").seconds() / 3600};
   outcome.plots = {copies_plot(found, copies), places_plot(found, copies),
                    common_plot(group, std::max<uint64_t>(setup.runs / 10, 200), setup.seed)};
-  outcome.tables = {course_table(found, outcome.rows)};
+  outcome.tables = {course_table(found, outcome)};
 
   outcome.finding = fmt::format(
       "With machines down {} of the time, {} can be read {} of the time and written {}. The "
       "course finds 100 % for any number: it never asks where the copies are.",
-      percent(found.failures.down), copies == 1 ? "1 copy" : fmt::format("{} copies", copies),
+      percent(found.failures.down), copies_text(copies),
       percent(found.placed[copies].readable.share()),
       percent(found.placed[copies].writable.share()));
   const size_t four = std::min<size_t>(4, found.theory.size() - 1);

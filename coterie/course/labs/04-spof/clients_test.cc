@@ -33,16 +33,13 @@ TEST(Service, IsMissedAsLongAsTheorySays) {
 
 TEST(Service, EveryRequestHasAnEnd) {
   for (const uint64_t seed : {1, 2, 3, 4}) {
-    RaftServiceOptions options;
-    options.seed = seed;
-    const Schedule one = serve_schedule(options, 10'000);
+    const Schedule one = serve_schedule({.seed = seed}, 10'000);
     EXPECT_EQ(one.answered + one.refused + one.done_unheard + one.lost_unheard, 10'000u);
     EXPECT_GE(one.refused, 250u);  // 300 ms, from the last message on
     EXPECT_LE(one.refused, 700u);
   }
   // Who waits longer than the schedule lasts misses the rest of it.
-  RaftServiceOptions patient;
-  patient.timeout = seconds(20);
+  const RaftServiceOptions patient{.timeout = seconds(20)};
   EXPECT_EQ(serve_schedule(patient, 10'000).refused, 5'000u);
   EXPECT_EQ(expect_missed_s(patient, 1e-3, 5), 5);
 }

@@ -24,15 +24,12 @@ std::string time_text(double ms) {
 namespace {
 
 Curve steps(std::string name, Role role, std::vector<picture::PlotPoint> points) {
-  Curve curve{std::move(name), role, std::move(points)};
-  curve.shape = Curve::Shape::steps;
-  return curve;
+  return {std::move(name), role, std::move(points), Curve::Shape::steps};
 }
 
 picture::Plot service_plot(double death_s, double end_s, Curve measured) {
   picture::Plot plot;
-  plot.x = {"time", "s"};
-  plot.x.time = true;
+  plot.x = {.label = "time", .unit = "s", .time = true};
   plot.y = {.label = "requests answered", .unit = "%", .low = 0};
   plot.curves = {steps("one server", Role::other, {{0, 100}, {death_s, 0}, {end_s, 0}}),
                  steps("the course's replicas", Role::course, {{0, 100}, {end_s, 100}}),

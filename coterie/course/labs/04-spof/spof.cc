@@ -169,13 +169,11 @@ lab::Table clients_table(const Deaths& deaths, bool instant) {
 }
 
 Given given_by(const lab::Setup& setup) {
-  Given given;
-  given.service.replicas = setup.settings.whole<size_t>("replicas");
-  given.service.timeout = setup.settings.duration("timeout");
-  given.service.delay = setup.settings.duration("delay");
-  given.death = setup.settings.real("death");
-  given.instant = setup.settings.is("failover", "instant");
-  return given;
+  return {.service = {.replicas = setup.settings.whole<size_t>("replicas"),
+                      .timeout = setup.settings.duration("timeout"),
+                      .delay = setup.settings.duration("delay")},
+          .death = setup.settings.real("death"),
+          .instant = setup.settings.is("failover", "instant")};
 }
 
 std::string finding(const Given& given, const Deaths& deaths) {

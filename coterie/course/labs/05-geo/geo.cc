@@ -53,9 +53,7 @@ struct Layout {
 };
 
 Layout layout_of(const lab::Settings& settings) {
-  Layout layout;
-  layout.leader = city_of(settings.choice("leader"));
-  layout.detour = settings.real("detour");
+  const Layout layout{city_of(settings.choice("leader")), {}, settings.real("detour")};
   return layout.with(settings.whole<size_t>("replicas"));
 }
 
@@ -65,8 +63,7 @@ picture::Plot users_plot(const Layout& layout, double commit) {
   plot.title =
       fmt::format("With the leader in {}, waiting for a majority takes {:.0f} ms, from everywhere",
                   cities[layout.leader].title, commit);
-  plot.x = {"the user's city"};
-  plot.x.names = city_titles();
+  plot.x = {.label = "the user's city", .names = city_titles()};
   plot.y = {"until the answer", "ms"};
   picture::Curve waits{"a write that waits for a majority"}, goes_on{"one that does not"},
       reads{"a read from the nearest replica"};
@@ -86,9 +83,9 @@ picture::Plot replicas_plot(const Layout& layout, uint64_t seed) {
   picture::Plot plot;
   plot.x = {"replicas, the nearest first"};
   plot.y = {"until a write is committed", "ms"};
-  picture::Curve measured{"commit at the leader"},
-      theory{"commit at the leader", picture::Curve::Role::theory};
-  theory.shape = picture::Curve::Shape::steps;
+  picture::Curve measured{"commit at the leader"};
+  picture::Curve theory{
+      measured.name, picture::Curve::Role::theory, {}, picture::Curve::Shape::steps};
   for (size_t count = 1; count <= cities.size(); ++count) {
     const Layout other = layout.with(count);
     measured.points.push_back(
@@ -248,13 +245,11 @@ lab::Lab geo() {
        "10 ms"},
       {"You have four replicas and add a fifth, farther away than all others. A write now takes",
        "",
-       {"longer, by that distance", "just as long"},
-       ""},
+       {"longer, by that distance", "just as long"}},
       {"The leader could acknowledge writes at once and replicate them later. At 1,000 writes a "
        "second, how many acknowledged writes are lost when it dies?",
        "",
-       {"none", "some dozens", "all writes of the last second"},
-       ""}};
+       {"none", "some dozens", "all writes of the last second"}}};
   lab.breaks = {
       {"nearest-writes",
        "a write counts as done when the nearest replica has it: the course measures reads and "

@@ -19,13 +19,9 @@ Duration of_ms(double ms) { return {std::llround(ms * 1e6)}; }
 
 raft::ClusterOptions options_for(const std::vector<size_t>& replicas, double detour,
                                  uint64_t seed) {
-  raft::ClusterOptions options;
-  options.seed = seed;
-  options.nodes = replicas.size();
+  raft::ClusterOptions options = lab::bare_cluster(seed, replicas.size());
   options.delay_min = options.delay_max = {};
   options.sync_min = options.sync_max = of_ms(sync_ms);
-  options.hello_interval = {};
-  options.watched = false;  // what comes out is judged by the lab
   // Timeouts for the size of the Earth: some round trips.
   options.raft.heartbeat_interval = milliseconds(500);
   options.raft.election_timeout_min = seconds(3);

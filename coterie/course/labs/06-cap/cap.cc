@@ -97,19 +97,17 @@ void add_sales(const Sales& sales, Cut cut, std::vector<Row>& rows) {
         "one that is away silences the others");
   rows.back().course = percent;
   rows.back().example = true;
-  const auto count = [&rows](std::string name, uint64_t measured, uint64_t predicted,
-                             std::string reference) {
-    rows.push_back(lab::counted(std::move(name), measured, predicted, "", std::move(reference)));
-  };
-  count("consistent: tickets for the last seat", sales.consistent.tickets, 1, "SET NX, in one log");
-  count("available: tickets for the last seat", sales.available.tickets, 2, "one on each side");
+  rows.push_back(lab::counted("consistent: tickets for the last seat", sales.consistent.tickets, 1,
+                              "", "SET NX, in one log"));
+  rows.push_back(lab::counted("available: tickets for the last seat", sales.available.tickets, 2,
+                              "", "one on each side"));
   const auto wrong = [](const Sale& sale) {
     return sale.checked.verdict == checker::Verdict::holds ? 0 : 1;
   };
-  count("consistent: histories that contradict themselves", wrong(sales.consistent), 0,
-        "linearizable: Herlihy & Wing 1990");
-  count("available: histories that contradict themselves", wrong(sales.available), 1,
-        "Gilbert & Lynch 2002, theorem 1");
+  rows.push_back(lab::counted("consistent: histories that contradict themselves",
+                              wrong(sales.consistent), 0, "", "linearizable: Herlihy & Wing 1990"));
+  rows.push_back(lab::counted("available: histories that contradict themselves",
+                              wrong(sales.available), 1, "", "Gilbert & Lynch 2002, theorem 1"));
   if (cut == Cut::line) {
     // C hears both sides, and may tell A of the sale in time.
     for (size_t i : {rows.size() - 1, rows.size() - 3}) rows[i].claim = Row::Claim::at_most;
@@ -142,10 +140,9 @@ struct Apartness {
 };
 
 Apartness drift_apart(const lab::Setup& setup) {
-  DivergeOptions options;
-  options.keys = setup.settings.whole<uint64_t>("keys");
-  options.writes = setup.settings.whole<uint64_t>("writes");
-  options.retry = setup.settings.duration("retry");
+  DivergeOptions options{.keys = setup.settings.whole<uint64_t>("keys"),
+                         .writes = setup.settings.whole<uint64_t>("writes"),
+                         .retry = setup.settings.duration("retry")};
   if (setup.breaks("even-load")) options.popular = std::max<uint64_t>(options.keys / 5, 1);
   Apartness sum;
   sum.drawn.keys = options.keys;
@@ -272,8 +269,7 @@ lab::Outcome run(const lab::Setup& setup) {
       lab::number_text(2 * static_cast<double>(apart.drawn.writes)));
   const lab::Share all = answered(sales.consistent, {office_a, office_b, office_c});
   outcome.answers = {{fmt::format("{:.0f} %", percent * (1 - all.share())),
-                      fmt::format("{:.0f} %", percent / static_cast<double>(offices)),
-                      {}},
+                      fmt::format("{:.0f} %", percent / static_cast<double>(offices))},
                      answer_from(outcome.row("keys changed on both sides")),
                      {"neither half is a majority", "", 2}};
   return outcome;
@@ -313,8 +309,7 @@ lab::Lab cap() {
       {"You add a fourth replica to the consistent store, and the cut leaves two replicas on each "
        "side. How many requests does it refuse now?",
        "",
-       {"a quarter", "half", "all"},
-       ""}};
+       {"a quarter", "half", "all"}}};
   lab.breaks = {
       {"write-all",
        "'strong' means waiting for all replicas, as in the course's exercise: one replica that is "

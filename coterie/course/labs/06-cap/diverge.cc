@@ -28,13 +28,12 @@ class Cut {
         random_(mix_seed(options.seed, 1)),
         simulator_({.seed = options.seed, .path = {.delay = sim::Delay::constant(one_way)}}) {
     lab::add_nodes(simulator_, 3, [this](NodeId self, Now now) {
-      replicate::Options replica;
-      replica.self = self;
-      replica.nodes = {alone, others[0], others[1]};
-      replica.quorums = {3, 1, 1};
-      replica.conflicts = options_.conflicts;
-      replica.retry_every = options_.retry;
-      return replicate::Replica(replica, now);
+      return replicate::Replica({.self = self,
+                                 .nodes = {alone, others[0], others[1]},
+                                 .quorums = {3, 1, 1},
+                                 .conflicts = options_.conflicts,
+                                 .retry_every = options_.retry},
+                                now);
     });
     simulator_.on_effects([this](NodeId, const replicate::Replica::Effects& effects) {
       for (const replicate::Answer& answer : effects.answers) answer_ = answer;

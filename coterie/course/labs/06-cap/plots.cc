@@ -42,9 +42,10 @@ picture::Plot answers_plot(const Drawn& drawn) {
   plot.x = {.label = "writes on each side since the cut", .logarithmic = true};
   plot.y = {.label = "answers that are right", .unit = "%", .low = 0, .high = 100};
   const auto level = [](std::string name, double share) {
-    Curve curve{std::move(name), Curve::Role::other, {{1, 100 * share}, {most_drawn, 100 * share}}};
-    curve.shape = Curve::Shape::line;
-    return curve;
+    return Curve{std::move(name),
+                 Curve::Role::other,
+                 {{1, 100 * share}, {most_drawn, 100 * share}},
+                 Curve::Shape::line};
   };
   Curve theory{"available: everywhere", Curve::Role::theory};
   for (const uint64_t at : places()) {

@@ -7,6 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/random.h"
 #include "coterie/course/algorithms/replicate/replica.h"
+#include "coterie/course/lab_runner/raft_service.h"
 #include "coterie/course/lab_runner/simulation.h"
 #include "coterie/tools/raft_cluster/raft_cluster.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -14,12 +15,8 @@
 namespace coterie::labs::split {
 
 size_t refuse_when_halved(size_t replicas, bool own_memory, uint64_t seed) {
-  raft::ClusterOptions options;
-  options.seed = seed;
-  options.nodes = replicas;
+  raft::ClusterOptions options = lab::bare_cluster(seed, replicas);
   options.raft.heartbeat_interval = milliseconds(100);
-  options.hello_interval = {};
-  options.watched = false;
   options.keep_notes = true;  // and the answers to reads
   raft::RaftCluster cluster(options);
   const auto serves = [&cluster] {

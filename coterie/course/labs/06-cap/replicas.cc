@@ -41,11 +41,10 @@ class Replicas final : public Store {
         simulator_({.seed = options.seed, .path = {.delay = sim::Delay::constant(one_way)}}) {
     for (const NodeId id : {office_a, office_b, office_c}) {
       simulator_.add(id, [](NodeId self, Now now) {
-        replicate::Options replica;
-        replica.self = self;
-        replica.nodes = {office_a, office_b, office_c};
-        replica.conflicts = replicate::Conflicts::last_writer_wins;
-        return replicate::Replica(replica, now);
+        return replicate::Replica({.self = self,
+                                   .nodes = {office_a, office_b, office_c},
+                                   .conflicts = replicate::Conflicts::last_writer_wins},
+                                  now);
       });
       story_.name(id, office_name(id));
     }
@@ -81,8 +80,7 @@ class Replicas final : public Store {
   void book(NodeId office, const std::string& customer, Heard heard) override {
     look(office, [this, office, customer, heard = std::move(heard)](checker::Outcome outcome,
                                                                     const std::string& owner) {
-      if (outcome != checker::Outcome::ok) return heard(outcome, "");
-      if (!owner.empty()) return heard(outcome, "");
+      if (outcome != checker::Outcome::ok || !owner.empty()) return heard(outcome, "");
       waiting_[++requests_] = heard;
       simulator_.input(office, replicate::Put{requests_, "seat", customer, {}, options_.level});
     });
@@ -106,9 +104,6 @@ class Replicas final : public Store {
   // Whose seat it is by this replica, when that has changed.
   void tell(NodeId office) {
     const std::string owner = owner_in(simulator_.machine(office).store().versions("seat"));
-    const auto [told, first] = told_.try_emplace(office, owner);
-    if (!first && told->second == owner) return;
-    told->second = owner;
     story_.stands(simulator_.now(), office, picture::Standing::Role::other, seat_text(owner),
                   seat_colour(owner));
   }
@@ -130,7 +125,6 @@ class Replicas final : public Store {
   picture::RunRecorder story_{offices};
   std::map<uint64_t, Heard> waiting_;  // by request
   uint64_t requests_ = 0;
-  std::map<NodeId, std::string> told_;  // whose seat it is, by office
 };
 
 }  // namespace

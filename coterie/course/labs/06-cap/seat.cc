@@ -116,11 +116,8 @@ class Selling {
       if (cut) answered_[office.value - 1].add(outcome == checker::Outcome::ok);
       next(office);
     };
-    if (books) {
-      store_.book(office, name, heard);
-    } else {
-      store_.look(office, heard);
-    }
+    if (books) return store_.book(office, name, heard);
+    store_.look(office, heard);
   }
 
   void note(NodeId office, checker::Operation& operation, checker::Outcome outcome,

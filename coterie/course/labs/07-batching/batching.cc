@@ -114,17 +114,17 @@ lab::Table kinds_table(const Found& found) {
 
 void add_batches(const Found& found, std::vector<Row>& rows) {
   const Shop& shop = found.shop;
-  const auto in_ms = [](lab::Sample Served::*sample, const Served& served, std::string name,
-                        double expected_s, std::string reference) {
-    return lab::estimated(std::move(name), 1e3 * (served.*sample).mean(), 1e3 * expected_s,
-                          1e3 * (served.*sample).standard_error(), "ms", std::move(reference));
+  const auto in_ms = [](const lab::Sample& sample, std::string name, double expected_s,
+                        std::string reference) {
+    return lab::estimated(std::move(name), 1e3 * sample.mean(), 1e3 * expected_s,
+                          1e3 * sample.standard_error(), "ms", std::move(reference));
   };
   const Expected expected = natural(shop.cost, shop.rate);
   const Served& free = found.runs[0].served;
   rows.push_back(simulated("natural: requests in a batch", free.size, expected.size, "",
                            "la/(1-lc), Bailey 1954"));
-  rows.push_back(in_ms(&Served::latency_s, free, "natural: from request to answer",
-                       expected.latency_s, "near 1.5 a/(1-lc)"));
+  rows.push_back(in_ms(free.latency_s, "natural: from request to answer", expected.latency_s,
+                       "near 1.5 a/(1-lc)"));
 
   const Served& lingers = found.runs[1].served;
   rows.push_back(simulated("lingering: requests in a batch", lingers.size,
@@ -135,11 +135,10 @@ void add_batches(const Found& found, std::vector<Row>& rows) {
 
   const Served& large = found.runs[3].served;
   const auto size = static_cast<double>(found.large);
-  rows.push_back(in_ms(&Served::company_s, large,
-                       fmt::format("batches of {}: wait for company", found.large),
+  rows.push_back(in_ms(large.company_s, fmt::format("batches of {}: wait for company", found.large),
                        company_s(shop.rate, size), "(b-1)/2l"));
   rows.push_back(in_ms(
-      &Served::latency_s, large, fmt::format("batches of {}: from request to answer", found.large),
+      large.latency_s, fmt::format("batches of {}: from request to answer", found.large),
       fixed_latency_s(shop.cost, shop.rate, size), "(b-1)/2l + a + cb + queue, Kingman 1962"));
   // The queue's part is an upper bound, and small.
   Row& near = rows.back();
@@ -289,12 +288,10 @@ lab::Lab batching() {
       {"You need 1,000 balances. A call takes 10 ms, nearly all of it on the network: one call "
        "after another takes 10 s, a single call for all 0.05 s. How long do 1,000 calls take if "
        "you send them without waiting for replies?",
-       "s",
-       {}},
+       "s"},
       {"A queue forwards its messages whenever 10 have gathered, as in the course's exercise. "
        "1,003 messages arrive. How many does it forward?",
-       "messages",
-       {}}};
+       "messages"}};
   lab.breaks = {
       {"no-linger",
        "a batch is sent only when it is full, as in the course's queue with its batch_size: the "

@@ -23,9 +23,7 @@ Host::View view_for(OnSilence what) {
 Calls call_store(double loss, OnSilence what, uint64_t views, uint64_t seed, bool answers_arrive) {
   sim::MessageSimulator<Host> simulator({seed, {sim::Delay::constant(milliseconds(1)), loss}});
   lab::add_nodes(simulator, 2, [&](NodeId self, Now now) {
-    HostOptions options;
-    options.self = self;
-    options.seed = seed;
+    HostOptions options{.self = self, .seed = seed};
     options.policy.attempts = 1'000'000;  // as many as it takes
     options.policy.attempt_timeout = milliseconds(10);
     return Host(options, now);

@@ -36,14 +36,13 @@ std::string carry_out(lab::Store& store, const Host::Command& command, NodeId cl
   const std::string value = std::to_string(command.value);
   switch (command.kind) {
     case Kind::get:
+    case Kind::watch_get:
       return store.run(now_ms, {"GET", key});
     case Kind::set:
       return store.run(now_ms, {"SET", key, value});
     case Kind::set_if_equal:
       return store.run(now_ms,
                        {"SET", key, value, "IFEQ", std::to_string(command.expected), "GET"});
-    case Kind::watch_get:
-      return store.run(now_ms, {"GET", key});
     case Kind::exec_set:
       return store.run_if_unchanged(now_ms, key, command.revision, {"SET", key, value}) ? "1" : "0";
     case Kind::incr:

@@ -32,7 +32,7 @@ inline constexpr NodeId store_id{1};
 struct HostOptions {
   NodeId self;             // store_id is the store
   double views_per_s = 0;  // at random, by themselves, for `lasting`; 0: only when told
-  Duration lasting;
+  Duration lasting = {};
   Way way = Way::increment;
   // The course's lock: one view after the other, on this server.
   bool locked = false;
@@ -81,8 +81,7 @@ class Host {
   Instant next_deadline() const;
 
   uint64_t views() const { return views_; }  // seen by this server; of the store: written to it
-  bool idle() const { return counting_.empty(); }  // all of them are counted, or given up
-  int64_t count() const;                           // REQUIRES: it is the store
+  int64_t count() const;                     // REQUIRES: it is the store
 
  private:
   struct Counting {

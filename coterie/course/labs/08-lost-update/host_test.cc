@@ -6,7 +6,6 @@
 #include "coterie/course/labs/08-lost-update/calls.h"
 #include "coterie/course/labs/08-lost-update/contest.h"
 #include "coterie/course/labs/08-lost-update/leaders.h"
-#include "coterie/course/labs/08-lost-update/lock.h"
 #include "coterie/course/labs/08-lost-update/story.h"
 #include "coterie/course/labs/08-lost-update/views.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -25,18 +24,14 @@ TEST(Views, AtTheSameMomentAreOneForWhoeverReadsAndWrites) {
 
 // The dead time of a Geiger counter: at one view a round trip half of them are lost.
 TEST(Views, AreLostAsTheoryHasIt) {
-  Site site;
-  site.way = Way::read_write;
+  const Site site{.way = Way::read_write};
   const Expected half = expect_loss(site, 20'000);
   EXPECT_DOUBLE_EQ(half.lost, 0.5);
   EXPECT_NEAR(lost_share(site, 20'000, 7), 0.5, 4 * half.standard_error);
 }
 
 TEST(Views, ALockOfItsOwnHelpsOneServerOnly) {
-  Site site;
-  site.way = Way::read_write;
-  site.locked = true;
-  site.servers = 1;
+  Site site{.servers = 1, .way = Way::read_write, .locked = true};
   site.rate = 500;  // half of the time somebody waits for the lock
   const Tally alone = count_views(site, 1'000, 1'000'000, 7);
   EXPECT_EQ(alone.counted, alone.views);
@@ -47,8 +42,7 @@ TEST(Views, ALockOfItsOwnHelpsOneServerOnly) {
 
 // One key takes about three changes in two round trips, however many servers try.
 TEST(Contest, AKeyTakesWhatTheoryAllows) {
-  Site site;
-  site.way = Way::compare_and_set;
+  Site site{.way = Way::compare_and_set};
   const Contest contest;
   EXPECT_NEAR(contest.changes(50, 2), 1.5, 0.1);
   for (const uint64_t servers : {150, 500}) {
@@ -80,10 +74,6 @@ TEST(Leaders, ANumberOutlivesTheOneWhoCounted) {
     EXPECT_GT(numbered.new_leader, 1u);
     EXPECT_LT(numbered.first_ms, numbered.second_ms);
   }
-}
-
-TEST(SafeIncrement, LeavesTheCallersCounterAlone) {
-  EXPECT_EQ(counter_after_safe_increments(5), 0);
 }
 
 TEST(Story, TellsOfALossADoubleAndACure) {

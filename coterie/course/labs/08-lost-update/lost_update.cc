@@ -26,11 +26,9 @@ using lab::Row;
 constexpr int64_t to_the_end = 1'000'000;  // round trips
 
 Site site_of(const lab::Setup& setup) {
-  Site site;
-  site.servers = setup.settings.whole<uint64_t>("servers");
-  site.rate = setup.settings.real("rate");
-  site.trip = setup.settings.duration("trip");
-  return site;
+  return {.servers = setup.settings.whole<uint64_t>("servers"),
+          .rate = setup.settings.real("rate"),
+          .trip = setup.settings.duration("trip")};
 }
 
 Row lost_row(const lab::Setup& setup, const Site& site) {
@@ -41,8 +39,8 @@ Row lost_row(const lab::Setup& setup, const Site& site) {
   const double lost = lost_share(tried, gains, mix_seed(setup.seed, 1));
   Row row = lab::estimated("lost by GET, add one, SET", 100 * lost, 100 * expected.lost,
                            100 * expected.standard_error, "%", "l w / (1 + l w), a Geiger counter");
-  lab::Share share;  // where few are lost, they are lost one by one
-  share.count = static_cast<uint64_t>(expected.views);
+  // Where few are lost, they are lost one by one.
+  const lab::Share share{.count = static_cast<uint64_t>(expected.views)};
   if (!share.is_rare(expected.lost)) return row;
   return within(row, 100 * share.rare_tolerance(expected.lost));
 }
@@ -117,8 +115,7 @@ Row counted_again(const lab::Sample& per_view, double loss) {
   Row row = simulated("ask again: a view is counted", per_view, expected, "times", "1 / (1-p)");
   row.standard_error = expected * std::sqrt(loss / views);
   row.course = 1;
-  lab::Share again;
-  again.count = static_cast<uint64_t>(views * expected);
+  const lab::Share again{.count = static_cast<uint64_t>(views * expected)};
   return again.is_rare(loss) ? within(row, again.rare_tolerance(loss) * expected * expected) : row;
 }
 

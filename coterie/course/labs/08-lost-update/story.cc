@@ -20,10 +20,9 @@ constexpr Duration way = milliseconds(100);
 lab::Story tell_views(bool numbered) {
   sim::MessageSimulator<Host> simulator({1, {sim::Delay::constant(way)}});
   lab::add_nodes(simulator, 3, [](NodeId self, Now now) {
-    HostOptions options;
-    options.self = self;
-    options.policy = {guard::Jitter::none, milliseconds(50), seconds(1), 5, milliseconds(400)};
-    return Host(options, now);
+    const guard::RetryPolicy policy{guard::Jitter::none, milliseconds(50), seconds(1), 5,
+                                    milliseconds(400)};
+    return Host({.self = self, .policy = policy}, now);
   });
   picture::RunRecorder story(3);
   picture::record(simulator, story, [](const Host::Message& message) {

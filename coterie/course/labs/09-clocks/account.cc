@@ -5,8 +5,10 @@
 #include <cmath>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/base/random.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/09-clocks/site.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -19,22 +21,16 @@ constexpr NodeId new_york{1}, london{2}, tokyo{3};
 constexpr Duration opening = milliseconds(500);  // before New York's change, which is at 10:00:00
 constexpr WallTime ten_o_clock{1'697'364'000'000};  // of 15 October 2023
 
-std::string joined(const std::vector<std::string>& values) {
-  std::string text;
-  for (const std::string& value : values) text += (text.empty() ? "" : " | ") + value;
-  return text;
-}
-
 sim::MessageSimulatorOptions options_of(const Deletion& deletion) {
-  sim::MessageSimulatorOptions options;
-  options.path.delay = sim::Delay::constant(deletion.way);
+  sim::MessageSimulatorOptions options{.path = {sim::Delay::constant(deletion.way)}};
   options.clock.start = {ten_o_clock.ms - opening.ms()};
   return options;
 }
 
 void play(const Deletion& deletion, sim::MessageSimulator<Site>& simulator) {
-  for (const NodeId site : {new_york, london, tokyo})
-    simulator.add(site, [&](NodeId self, Now) { return Site({self, 3, deletion.wall_only}); });
+  lab::add_nodes(simulator, 3, [&](NodeId self, Now) {
+    return Site({self, 3, deletion.wall_only});
+  });
   simulator.step_wall_clock(london, Duration{} - deletion.skew);
   simulator.run_for(opening);
   simulator.input(new_york, Site::Write{"changed"});
@@ -64,7 +60,7 @@ Remains delete_account(const Deletion& deletion) {
     remains.by_wall[i] = account.by_wall.value();
     remains.by_lamport[i] = account.by_lamport.value;
     remains.by_hybrid[i] = account.by_hybrid.value;
-    remains.versions[i] = joined(account.versions.values());
+    remains.versions[i] = fmt::to_string(fmt::join(account.versions.values(), " | "));
   }
   return remains;
 }

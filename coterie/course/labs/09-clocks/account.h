@@ -5,7 +5,6 @@
 #include <array>
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "coterie/base/time.h"
 #include "coterie/course/lab_runner/lab.h"

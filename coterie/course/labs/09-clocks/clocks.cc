@@ -28,14 +28,12 @@ using lab::Row;
 double tenths(double value) { return std::round(10 * value) / 10; }
 
 Talk talk_of(const lab::Setup& setup) {
-  Talk talk;
-  talk.sites = setup.settings.whole<uint64_t>("sites");
-  talk.events = setup.settings.whole<uint64_t>("events");
-  talk.skew = setup.settings.duration("skew");
-  talk.way = setup.settings.duration("way");
-  talk.wall_only = setup.breaks("wall-time");
-  talk.course_compare = setup.breaks("course-compare");
-  return talk;
+  return {.sites = setup.settings.whole<uint64_t>("sites"),
+          .events = setup.settings.whole<uint64_t>("events"),
+          .skew = setup.settings.duration("skew"),
+          .way = setup.settings.duration("way"),
+          .wall_only = setup.breaks("wall-time"),
+          .course_compare = setup.breaks("course-compare")};
 }
 
 Opinions hear(const Talk& talk, uint64_t runs, uint64_t seed) {
@@ -54,10 +52,9 @@ void add_early(const lab::Setup& setup, std::vector<Row>& rows) {
   const Duration way = setup.settings.duration("way");
   const auto add = [&](std::string name, Duration mean, Duration skew, std::string reference) {
     const uint64_t seed = mix_seed(setup.seed, 100 + rows.size());
-    rows.push_back(
-        simulated(std::move(name),
-                  early_arrivals(mean, unless_trusted(setup, skew), setup.runs, seed).to_slower,
-                  expected_early(mean, skew), std::move(reference)));
+    rows.push_back(simulated(std::move(name),
+                             early_arrivals(mean, unless_trusted(setup, skew), setup.runs, seed),
+                             expected_early(mean, skew), std::move(reference)));
   };
   const Duration skew = setup.settings.duration("skew");
   add("messages that arrive before they were sent", way, skew, "1 - e^(1 - 2s/d)");
@@ -92,13 +89,12 @@ void add_account(const lab::Setup& setup, lab::Outcome& outcome) {
                   [](const std::string& versions) { return versions == "changed | deleted"; });
   rows.push_back(example(lab::counted("changed and deleted at once: vectors keep", both ? 2 : 1, 2,
                                       "versions", "version vectors, Parker 1983")));
-  lab::Table table{"What is left of the account",
-                   {"the later one wins, by", "London had seen the change", "it had not"}};
-  table.lines = {{"wall time", after.by_wall[0], at_once.by_wall[0]},
-                 {"Lamport's time", after.by_lamport[0], at_once.by_lamport[0]},
-                 {"hybrid time", after.by_hybrid[0], at_once.by_hybrid[0]},
-                 {"nobody: version vectors", after.versions[0], at_once.versions[0]}};
-  outcome.tables.push_back(std::move(table));
+  outcome.tables.push_back({"What is left of the account",
+                            {"the later one wins, by", "London had seen the change", "it had not"},
+                            {{"wall time", after.by_wall[0], at_once.by_wall[0]},
+                             {"Lamport's time", after.by_lamport[0], at_once.by_lamport[0]},
+                             {"hybrid time", after.by_hybrid[0], at_once.by_hybrid[0]},
+                             {"nobody: version vectors", after.versions[0], at_once.versions[0]}}});
 }
 
 void add_lost(const lab::Setup& setup, std::vector<Row>& rows) {

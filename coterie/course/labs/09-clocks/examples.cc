@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "coterie/course/lab_runner/number_text.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/09-clocks/course.h"
 #include "coterie/course/labs/09-clocks/site.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -30,8 +31,7 @@ std::string first_of(Order order) {
 
 lab::Table which_came_first(Duration skew, Duration way) {
   sim::MessageSimulator<Site> simulator({1, {sim::Delay::constant(way)}});
-  for (const NodeId site : {new_york, london, tokyo})
-    simulator.add(site, [](NodeId self, Now) { return Site({self, sites}); });
+  lab::add_nodes(simulator, sites, [](NodeId self, Now) { return Site({self, sites}); });
   simulator.step_wall_clock(london, Duration{} - skew);
   const auto happens = [&](NodeId site, Site::Input input) {
     simulator.run_for(milliseconds(5));

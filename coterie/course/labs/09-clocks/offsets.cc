@@ -17,16 +17,12 @@ namespace {
 
 constexpr NodeId first{1}, second{2};
 
-void add_nodes(sim::MessageSimulator<Asker>& simulator, uint64_t count) {
-  lab::add_nodes(simulator, count, [](NodeId, Now) { return Asker(); });
-}
-
 }  // namespace
 
 lab::Sample offset_errors_ms(Duration mean_way, Duration detour, uint64_t estimates,
                              uint64_t seed) {
   sim::MessageSimulator<Asker> simulator({seed, {delay_of(mean_way)}});
-  add_nodes(simulator, 2);
+  lab::add_nodes(simulator, 2, [](NodeId, Now) { return Asker(); });
   sim::Path longer{delay_of(mean_way)};
   longer.delay.least = longer.delay.least + detour;
   simulator.set_path(first, second, longer);
@@ -51,7 +47,7 @@ Liar ask_with_liar(Duration mean_way, Duration wrong, size_t liars, uint64_t tim
   constexpr uint64_t clocks = 4;
   const NodeId wrong_one(1 + clocks);
   sim::MessageSimulator<Asker> simulator({seed, {delay_of(mean_way)}});
-  add_nodes(simulator, 1 + clocks);
+  lab::add_nodes(simulator, 1 + clocks, [](NodeId, Now) { return Asker(); });
   Liar liar;
   std::vector<clock::Interval> intervals;
   Duration sum;
@@ -84,7 +80,7 @@ Liar ask_with_liar(Duration mean_way, Duration wrong, size_t liars, uint64_t tim
 Duration worst_agreement(uint64_t nodes, Duration least, Duration spread) {
   const NodeId last(nodes);
   sim::MessageSimulator<Asker> simulator({1, {sim::Delay::constant(least + spread / 2)}});
-  add_nodes(simulator, nodes);
+  lab::add_nodes(simulator, nodes, [](NodeId, Now) { return Asker(); });
   const sim::Path quick{sim::Delay::constant(least)}, slow{sim::Delay::constant(least + spread)};
   for (uint64_t id = 1; id <= nodes; ++id) {
     if (id != 1)

@@ -66,7 +66,7 @@ picture::Plot early_plot(const lab::Setup& setup) {
     const auto expected = [&](Duration apart) { return expected_early(mean, apart); };
     const auto observe = [&](Duration apart) {
       const uint64_t seed = mix_seed(setup.seed, stream + static_cast<uint64_t>(apart.ns));
-      return early_arrivals(mean, apart, setup.runs / 4, seed).to_slower;
+      return early_arrivals(mean, apart, setup.runs / 4, seed);
     };
     add(plot, name, observe, expected);
   };
@@ -110,8 +110,7 @@ picture::Plot opinions_plot(const Opinions& opinions) {
   picture::Plot plot;
   plot.title = fmt::format("Lamport's stamps order {:.0f} % of the pairs that have no order",
                            100 - rest(opinions.lamport.invented, concurrent));
-  plot.x.label = "stamps";
-  plot.x.names = {"wall time", "Lamport", "hybrid", "vector"};
+  plot.x = {.label = "stamps", .names = {"wall time", "Lamport", "hybrid", "vector"}};
   plot.y = {"of such pairs of events", "%", false, 0, 100};
   Curve right{"cause and effect: in the right order"}, seen{"neither caused the other: told so"};
   right.shape = seen.shape = Curve::Shape::bars;

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/09-clocks/course.h"
 #include "coterie/course/labs/09-clocks/site.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
@@ -34,8 +35,7 @@ std::vector<Seen> play(sim::MessageSimulator<Site>& simulator) {
     for (const Site::Happened& one : out.happened)
       seen.push_back({simulator.now(), site, one.stamps});
   });
-  for (const NodeId site : {a, b, c})
-    simulator.add(site, [](NodeId self, Now) { return Site({self, sites}); });
+  lab::add_nodes(simulator, sites, [](NodeId self, Now) { return Site({self, sites}); });
   struct Step {
     int64_t at_ms;
     NodeId site;

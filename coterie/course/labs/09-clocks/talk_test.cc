@@ -7,12 +7,7 @@ namespace coterie::labs::order {
 
 namespace {
 
-Talk talk(Duration skew) {
-  Talk talk;
-  talk.skew = skew;
-  talk.way = milliseconds(35);
-  return talk;
-}
+Talk talk(Duration skew) { return {.skew = skew, .way = milliseconds(35)}; }
 
 TEST(Clocks, KeepWhatTheirPapersPromise) {
   Opinions sum;

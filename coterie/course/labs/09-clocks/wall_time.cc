@@ -17,19 +17,19 @@ constexpr NodeId first{1}, second{2};
 
 sim::Delay delay_of(Duration mean) { return sim::Delay::exponential(mean / 2, mean / 2); }
 
-Early early_arrivals(Duration mean_way, Duration skew, uint64_t messages, uint64_t seed) {
+lab::Share early_arrivals(Duration mean_way, Duration skew, uint64_t messages, uint64_t seed) {
   sim::MessageSimulator<Asker> simulator({seed, {delay_of(mean_way)}});
-  for (const NodeId id : {first, second}) simulator.add(id, [](NodeId, Now) { return Asker(); });
+  lab::add_nodes(simulator, 2, [](NodeId, Now) { return Asker(); });
   // What the wall clocks show, to the nanosecond: the second is behind.
   const auto shown = [&](NodeId node) {
     return node == second ? simulator.now() - skew : simulator.now();
   };
-  Early early;
+  lab::Share early;
   Instant sent;
   simulator.on_event([&](const sim::TraceEvent& event, const Asker::Message*) {
     if (event.kind == sim::TraceEvent::Kind::sent) sent = shown(event.node);
-    if (event.kind == sim::TraceEvent::Kind::delivered)
-      (event.node == second ? early.to_slower : early.to_faster).add(shown(event.node) < sent);
+    if (event.kind == sim::TraceEvent::Kind::delivered && event.node == second)
+      early.add(shown(event.node) < sent);
   });
   for (uint64_t message = 0; message < messages; ++message) {
     simulator.input(first, Asker::Ask{second});

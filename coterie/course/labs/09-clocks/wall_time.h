@@ -13,12 +13,9 @@ namespace coterie::labs::order {
 sim::Delay delay_of(Duration mean);
 constexpr Duration building = microseconds(500);  // the mean between machines in one place
 
-// Messages between two sites, the second with a clock that is behind by `skew`: how many arrive, by
-// the wall clocks, before they were sent?
-struct Early {
-  lab::Share to_slower, to_faster;
-};
-Early early_arrivals(Duration mean_way, Duration skew, uint64_t messages, uint64_t seed);
+// Messages between two sites, the second with a clock that is behind by `skew`: how many arrive
+// there, by the wall clocks, before they were sent?
+lab::Share early_arrivals(Duration mean_way, Duration skew, uint64_t messages, uint64_t seed);
 double expected_early(Duration mean_way, Duration skew);  // to the slower one
 
 // Something is due when a clock shows `timeout` more than at the start, and half-way the wall clock

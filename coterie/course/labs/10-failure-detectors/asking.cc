@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/10-failure-detectors/time_text.h"
 #include "coterie/tools/sim/message_simulator.h"
 
@@ -64,8 +65,8 @@ void Asker::step(Input&& input, Now now, Effects& out) {
 lab::Share taken_for_dead(const Bounds& bounds, Duration patience, uint64_t questions,
                           uint64_t seed) {
   sim::MessageSimulator<Asker> simulator({seed, {sim::Delay::uniform({}, bounds.way)}});
-  for (const NodeId node : {client, server})
-    simulator.add(node, [&](NodeId, Now) { return Asker(bounds.work, false, mix_seed(seed, 1)); });
+  lab::add_nodes(simulator, 2,
+                 [&](NodeId, Now) { return Asker(bounds.work, false, mix_seed(seed, 1)); });
   lab::Share share;
   simulator.on_effects([&](NodeId, const Asker::Effects& out) {
     for (const Asker::Saw saw : out.seen) share.hits += saw == Asker::Saw::nothing ? 1 : 0;
@@ -92,8 +93,7 @@ std::vector<Silence> four_silences(Duration patience) {
   std::vector<Silence> silences;
   for (const Cause& cause : causes(patience)) {
     sim::MessageSimulator<Asker> simulator({});
-    for (const NodeId node : {client, server})
-      simulator.add(node, [&](NodeId, Now) { return Asker(cause.work, true, 1); });
+    lab::add_nodes(simulator, 2, [&](NodeId, Now) { return Asker(cause.work, true, 1); });
     simulator.set_path(client, server, cause.there);
     simulator.set_path(server, client, cause.back);
     Silence silence{cause.name, cause.dead, {}, {}};

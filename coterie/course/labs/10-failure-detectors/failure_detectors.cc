@@ -122,11 +122,10 @@ void add_questions(const lab::Setup& setup, std::vector<Row>& rows) {
   // By day messages take longer as well.
   Bounds line = phone;
   if (setup.breaks("quiet-night")) line.way = phone.way * 2;
-  Row early = simulated("asked, D + P waited: the living called dead",
-                        taken_for_dead(line, course, questions, mix_seed(setup.seed, 3)),
-                        expected_taken_for_dead(phone, course), "a part of the box D x P x D");
-  early.course = 0;
-  rows.push_back(std::move(early));
+  rows.push_back(simulated("asked, D + P waited: the living called dead",
+                           taken_for_dead(line, course, questions, mix_seed(setup.seed, 3)),
+                           expected_taken_for_dead(phone, course), "a part of the box D x P x D"));
+  rows.back().course = 0;
   const lab::Share late = taken_for_dead(line, right, questions, mix_seed(setup.seed, 4));
   rows.push_back(lab::counted("asked, 2D + P waited", late.hits, 0, "", "no answer takes longer"));
 }

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "coterie/course/algorithms/detect/theory.h"
+#include "coterie/course/lab_runner/lab.h"
 #include "coterie/course/lab_runner/number_text.h"
 #include "coterie/course/labs/10-failure-detectors/promise.h"
 #include "coterie/course/labs/10-failure-detectors/time_text.h"
@@ -44,10 +45,8 @@ Curve curve_of(std::string name, const std::vector<Detector>& detectors,
 Curve phi_curve(std::string name, const Surprises& mistakes) {
   Curve curve{std::move(name)};
   for (size_t i = 0; i < phis.size(); ++i) {
-    const double share = mistakes.at(i).share();
     if (static_cast<double>(mistakes.at(i).hits) >= hits_drawn)
-      curve.points.push_back({static_cast<double>(phis.at(i)), 100 * share,
-                              100 * mistakes.at(i).standard_error(share)});
+      curve.points.push_back(lab::point_of(phis.at(i), mistakes.at(i)));
   }
   return curve;
 }
@@ -132,8 +131,7 @@ Plot promise_plot(const Conditions& conditions, const Heartbeats& normal, const 
 Plot cost_plot(const Group& group, uint64_t effort, uint64_t seed) {
   Plot plot;
   Curve swim{"SWIM"}, all{"heartbeats to everybody"};
-  Curve swim_theory = swim, all_theory = all;
-  swim_theory.role = all_theory.role = Curve::Role::theory;
+  Curve swim_theory{swim.name, Curve::Role::theory}, all_theory{all.name, Curve::Role::theory};
   Group sized = group;
   for (const uint64_t members : {10, 30, 100, 300, 1'000}) {
     sized.members = members;

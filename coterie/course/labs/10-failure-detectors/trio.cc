@@ -87,7 +87,6 @@ lab::Story tell_slow_or_dead(Duration timeout, Duration mean_delay, uint64_t see
   Trio simulator({seed, {sim::Delay::exponential({}, mean_delay)}});
   add_nodes(simulator, detect::Detector(detect::FixedTimeout{timeout}));
   picture::RunRecorder story(3);
-  std::string belief;
   simulator.on_event([&](const sim::TraceEvent& event, const detect::Heartbeat* heartbeat) {
     if (heartbeat == nullptr) return story.observe(event, nullptr);
     if (event.kind == sim::TraceEvent::Kind::sent && event.peer != watcher) return;
@@ -105,9 +104,7 @@ lab::Story tell_slow_or_dead(Duration timeout, Duration mean_delay, uint64_t see
                              : suspected.size() == 1
                                  ? fmt::format("believes {} dead", suspected[0].value)
                                  : "believes both alive";
-    if (std::exchange(belief, text) != text)
-      story.stands(simulator.now(), watcher, picture::Standing::Role::other, text,
-                   suspected.size());
+    story.stands(simulator.now(), watcher, picture::Standing::Role::other, text, suspected.size());
   };
   simulator.on_effects([&](NodeId node, const Heartbeater::Effects& out) {
     if (node != watcher) return;

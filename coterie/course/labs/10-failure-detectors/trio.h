@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <vector>
 
 #include "coterie/base/time.h"
 #include "coterie/course/lab_runner/lab.h"

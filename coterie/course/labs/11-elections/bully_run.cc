@@ -15,10 +15,8 @@ namespace {
 
 // The highest leads. Nobody watches: only an election's own messages are sent.
 void found(BullySimulator& simulator, size_t nodes) {
-  elect::BullyOptions quiet;
-  quiet.heartbeat_interval = {};
-  quiet.stand_at_start = false;
-  quiet.nodes = lab::node_ids(nodes);
+  elect::BullyOptions quiet{
+      .nodes = lab::node_ids(nodes), .heartbeat_interval = {}, .stand_at_start = false};
   lab::add_nodes(simulator, nodes, [quiet](NodeId self, Now now) mutable {
     quiet.self = self;
     return Bully(quiet, now);

@@ -49,10 +49,8 @@ void tell_cut(picture::RunRecorder& story, Instant at, size_t nodes, const std::
 
 UnderCut bully_under_cut(size_t nodes, bool watched, bool whole) {
   sim::MessageSimulator<Bully> simulator({.path = {.delay = sim::Delay::constant(delay)}});
-  elect::BullyOptions options;
-  options.delay_max = delay * 2;
-  options.heartbeat_interval = heartbeats;
-  options.nodes = lab::node_ids(nodes);
+  elect::BullyOptions options{
+      .nodes = lab::node_ids(nodes), .delay_max = delay * 2, .heartbeat_interval = heartbeats};
   lab::add_nodes(simulator, nodes, [options](NodeId self, Now now) mutable {
     options.self = self;
     return Bully(options, now);
@@ -92,13 +90,9 @@ UnderCut bully_under_cut(size_t nodes, bool watched, bool whole) {
 }
 
 UnderCut raft_under_cut(size_t nodes, uint64_t seed, bool watched) {
-  raft::ClusterOptions options;
-  options.nodes = nodes;
-  options.seed = seed;
+  raft::ClusterOptions options = lab::bare_cluster(seed, nodes);
   options.delay_min = options.delay_max = delay;
-  options.hello_interval = {};
   options.raft.heartbeat_interval = heartbeats / 2;
-  options.watched = false;  // what comes out is judged by the lab
   lab::RaftRecorder story(options);
   raft::RaftCluster cluster(options);
   lab::make_leader(cluster, NodeId(nodes));

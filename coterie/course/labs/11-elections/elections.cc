@@ -41,10 +41,7 @@ std::vector<double> paper_outages(const PaperElection& election, uint64_t runs, 
 }
 
 lab::RaftServiceOptions served_options(size_t nodes, Duration spread) {
-  lab::RaftServiceOptions options;
-  options.replicas = nodes;
-  options.timeout = paper_timeout;
-  options.spread = spread;
+  lab::RaftServiceOptions options{.replicas = nodes, .timeout = paper_timeout, .spread = spread};
   options.heartbeat_interval = milliseconds(70);
   // A candidate is safe from the others 15 ms after its timeout: three messages, two
   // syncs.
@@ -147,7 +144,7 @@ Outages measure(const lab::Setup& setup, const Figure16& figure, size_t nodes, D
 }
 
 SplitVotes split_votes(const lab::Setup& setup, size_t nodes) {
-  SplitVotes measured{{}, nodes, static_cast<size_t>(setup.runs)};
+  SplitVotes measured{{}, nodes};
   for (const int64_t ms : {10, 20, 30, 50, 100, 150, 300, 1'000}) {
     const Duration spread = milliseconds(ms);
     lab::Share split, rivalled;
@@ -157,7 +154,7 @@ SplitVotes split_votes(const lab::Setup& setup, size_t nodes) {
       split.add(!vote.elected);
       rivalled.add(vote.stood > 1);
     }
-    measured.points.push_back({spread, split.share(), rivalled.share()});
+    measured.points.push_back({spread, split, rivalled});
   }
   return measured;
 }
@@ -260,7 +257,7 @@ lab::Outcome run(const lab::Setup& setup) {
   outcome.answers = {
       {fmt::format("{:.0f} % have no leader after ten seconds", leaderless),
        "they split the vote again and again", 2},
-      {fmt::format("{} messages", bully_messages(10, Notices::lowest)), "89 messages", {}},
+      {fmt::format("{} messages", bully_messages(10, Notices::lowest)), "89 messages"},
       {"", "each side has a highest node, and only one side has a majority", 1}};
   return outcome;
 }
@@ -289,14 +286,11 @@ lab::Lab elections() {
       {"Four followers lose their leader. All of them wait exactly 150 ms after the last "
        "heartbeat, and then ask for votes. When do they have a new leader?",
        "",
-       {"at the first try", "after some tries", "never"},
-       ""},
+       {"at the first try", "after some tries", "never"}},
       {"In the bully algorithm the highest node leads; a node that misses the leader challenges "
        "all higher nodes, which answer and do the same. Of ten nodes the highest dies, and the "
        "lowest notices. How many messages are sent until all know the new leader?",
-       "messages",
-       {},
-       ""},
+       "messages"},
       {"A partition cuts the network in two. How many leaders do the bully algorithm and Raft have "
        "now?",
        "",

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/course/lab_runner/lab.h"
 #include "coterie/course/lab_runner/number_text.h"
 #include "coterie/course/labs/11-elections/bully_run.h"
 #include "coterie/course/labs/11-elections/first_vote.h"
@@ -67,21 +68,14 @@ picture::Plot splits_plot(const SplitVotes& measured, Duration spread) {
   plot.x = {.label = "waits differ by up to", .unit = "ms", .logarithmic = true};
   plot.y = {.label = "of first votes", .unit = "%", .low = 0};
   Curve split{"nobody is elected"}, rivalled{"more than one stands"};
-  const auto votes = static_cast<double>(measured.votes);
   for (const SplitVotes::Point& point : measured.points) {
     const double at = ms_a_second * point.spread.seconds();
-    const auto add = [&](Curve& curve, double share, double truth) {
-      curve.points.push_back(
-          {at, percent * share, percent * std::sqrt(truth * (1 - truth) / votes)});
-    };
-    add(split, point.split, splits(measured.nodes, point.spread));
-    add(rivalled, point.rivalled, 1 - stands_alone(measured.nodes, point.spread));
+    split.points.push_back(lab::point_of(at, point.split, splits(measured.nodes, point.spread)));
+    rivalled.points.push_back(
+        lab::point_of(at, point.rivalled, 1 - stands_alone(measured.nodes, point.spread)));
   }
-  Curve split_theory = split, rivalled_theory = rivalled;
-  for (Curve* curve : {&split_theory, &rivalled_theory}) {
-    curve->role = Curve::Role::theory;
-    curve->points.clear();
-  }
+  Curve split_theory{split.name, Curve::Role::theory},
+      rivalled_theory{rivalled.name, Curve::Role::theory};
   for (int64_t ms = 10; ms <= 1'000; ms += 1 + ms / 10) {
     const auto at = static_cast<double>(ms);
     split_theory.points.push_back({at, percent * splits(measured.nodes, milliseconds(ms))});

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "coterie/base/time.h"
+#include "coterie/course/lab_runner/statistics.h"
 #include "coterie/course/labs/11-elections/cut_run.h"
 #include "coterie/tools/picture/plot/plot.h"
 
@@ -23,10 +24,10 @@ double share_within(const std::vector<double>& sorted, double ms);  // in percen
 struct SplitVotes {
   struct Point {
     Duration spread;
-    double split = 0, rivalled = 0;  // shares
+    lab::Share split, rivalled;
   };
   std::vector<Point> points;
-  size_t nodes = 0, votes = 0;
+  size_t nodes = 0;
 };
 
 picture::Plot outages_plot(const Outages& outages, size_t nodes, Duration spread);

@@ -44,11 +44,7 @@ std::optional<Duration> paper_outage(const PaperElection& election, uint64_t see
     const Duration apart = election.apart_at_start / static_cast<int64_t>(nodes);
     if (apart > Duration{} && i > 1) simulator.run_for(Duration{random.between(0, apart.ns)});
     simulator.add(NodeId(i), [=](NodeId node, Now now) {
-      CourseOptions options;
-      options.self = node;
-      options.nodes = nodes;
-      options.seed = mix_seed(seed, 10 + node.value);
-      options.mistakes = elect::no_mistakes;
+      CourseOptions options{node, nodes, mix_seed(seed, 10 + node.value), elect::no_mistakes};
       options.log = {Term(1), Index(node.value)};
       options.election_timeout_min = paper_timeout;
       options.election_timeout_max = paper_timeout + spread;
@@ -76,13 +72,10 @@ Reigns elect_again(const elect::CourseMistakes& mistakes, uint64_t seed) {
   });
   std::map<NodeId, uint64_t> lives;
   lab::add_nodes(simulator, nodes, [&, seed](NodeId node, Now now) {
-    CourseOptions options;
-    options.self = node;
-    options.nodes = nodes;
-    options.seed = mix_seed(seed, 100 * ++lives[node] + node.value);
-    options.mistakes = mistakes;
-    options.kept = kept[node];
-    return CourseElection(options, now);
+    const uint64_t own_seed = mix_seed(seed, 100 * ++lives[node] + node.value);
+    return CourseElection(
+        {.self = node, .nodes = nodes, .seed = own_seed, .mistakes = mistakes, .kept = kept[node]},
+        now);
   });
   // Restarts while votes are being given: a power cut that comes and goes.
   Random random(mix_seed(seed, 1));

@@ -100,11 +100,7 @@ picture::Run tell_split_vote(size_t nodes, Duration spread, uint64_t seed) {
   for (uint64_t i = 0;; ++i) {
     Watched election(nodes, mix_seed(seed, i));
     lab::add_nodes(election.simulator, nodes, [=](NodeId node, Now now) {
-      elect::CourseOptions options;
-      options.self = node;
-      options.nodes = nodes;
-      options.seed = mix_seed(seed, i);
-      options.mistakes = elect::no_mistakes;
+      elect::CourseOptions options{node, nodes, mix_seed(seed, i), elect::no_mistakes};
       options.heartbeat_interval = milliseconds(50);
       options.election_timeout_min = least;
       options.election_timeout_max = least + spread;
@@ -136,9 +132,7 @@ picture::Run tell_forgotten_vote() {
       {NodeId(1), milliseconds(50)}, {NodeId(2), seconds(10)}, {NodeId(3), milliseconds(130)}};
   for (const auto& [id, wait] : waits) {
     election.simulator.add(id, [wait = wait](NodeId node, Now now) {
-      elect::CourseOptions options;
-      options.self = node;
-      options.nodes = nodes;
+      elect::CourseOptions options{.self = node, .nodes = nodes};
       options.mistakes = {.one_vote_for_ever = false, .forgets_its_vote = true};
       options.heartbeat_interval = milliseconds(60);
       options.election_timeout_min = options.election_timeout_max = wait;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "coterie/base/majority.h"
 #include "coterie/base/random.h"

@@ -148,8 +148,7 @@ lab::Answer replies_needed(uint64_t seed) {
       fmt::format(
           "{} of 2 clients are deceived if they believe one reply, and {} if they wait for two",
           by_one, by_two),
-      "f + 1, so that one is from a correct replica",
-      {}};
+      "f + 1, so that one is from a correct replica"};
   if (by_two == 0) answer.choice = by_one == 0 ? 0 : 1;
   return answer;
 }

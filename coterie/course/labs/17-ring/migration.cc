@@ -13,6 +13,7 @@
 
 #include "coterie/client/balance/ring.h"
 #include "coterie/course/algorithms/placement/shard_server.h"
+#include "coterie/course/lab_runner/simulation.h"
 #include "coterie/course/labs/17-ring/schemes.h"
 #include "coterie/tools/picture/recorder/run_recorder.h"
 #include "coterie/tools/sim/message_simulator.h"
@@ -86,8 +87,8 @@ struct ClusterOptions {
 class Cluster {
  public:
   explicit Cluster(const ClusterOptions& options) : routes_(options.owners) {
-    for (const NodeId id : nodes_from(1, options.servers + 1))
-      simulator_.add(id, [options](NodeId self, Now now) { return make_node(options, self, now); });
+    lab::add_nodes(simulator_, options.servers + 1,
+                   [options](NodeId self, Now now) { return make_node(options, self, now); });
     simulator_.on_effects([this](NodeId, const Node::Effects& out) {
       seen_.shards_moved += out.acquired.size();
       if (out.reply) simulator_.after({}, [this, reply = *out.reply] { hear(reply); });

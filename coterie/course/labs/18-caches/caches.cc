@@ -1,6 +1,5 @@
 // What does a cache cost besides memory? Bursts of queries when a copy expires, old values, and
 // lost writes; each has a cure with a price of its own.
-#include <cmath>
 #include <utility>
 
 #include <fmt/format.h>
@@ -185,8 +184,7 @@ void add_eviction(const lab::Setup& setup, lab::Outcome& outcome) {
   Row row = simulated(fmt::format("LRU, {} of 1,000 keys: hits", capacity), found,
                       caching::hit_ratio(keys, capacity, skew), "Che's approximation");
   // Half a point for the approximation, and five errors since successive hits are not independent.
-  row = within(row, 0.5 + 5 * row.standard_error);
-  row.fitted = true;  // neither allowance is derived
+  row = fitted(within(row, 0.5 + 5 * row.standard_error));  // neither allowance is derived
   outcome.answers.push_back(answer_from(row));
   outcome.rows.push_back(std::move(row));
 }

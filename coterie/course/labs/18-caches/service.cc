@@ -24,12 +24,10 @@ Service::Service(Policy policy, Duration round_trip, uint64_t seed)
     : MessageSimulator({.seed = seed}) {
   policy.cache.origin = database;
   policy.cache.seed = mix_seed(seed, 0);
-  for (const NodeId id : {readers_cache, database, writers_cache}) {
-    add(id, [policy](NodeId self, Now at) {
-      return self == database ? cache::Node{cache::Origin(policy.origin, at, {})}
-                              : cache::Node{cache::Cache(policy.cache)};
-    });
-  }
+  lab::add_nodes(*this, 3, [policy](NodeId self, Now at) {
+    return self == database ? cache::Node{cache::Origin(policy.origin, at, {})}
+                            : cache::Node{cache::Cache(policy.cache)};
+  });
   set_path(readers_cache, database, {sim::Delay::constant(round_trip / 2)});
   set_path(database, readers_cache, {sim::Delay::constant(round_trip / 2)});
   on_effects([this](NodeId, const cache::Effects& effects) {

@@ -217,11 +217,10 @@ void add_jitter(const lab::Setup& setup, lab::Outcome& outcome) {
   outcome.plots.push_back(std::move(plot));
   // The first retry is uniform up to 1 s; the second has the density t / 2 there.
   constexpr double share = 0.1 + (1 - 0.9 * 0.9) / 4;
-  Row row = simulated("jitter: retries from 0.9 to 1 s, of the clients",
-                      lab::Share{static_cast<uint64_t>(retries), clients}, share,
-                      "sums of uniform waits");
-  row.course = 100;
-  outcome.rows.push_back(std::move(row));
+  outcome.rows.push_back(simulated("jitter: retries from 0.9 to 1 s, of the clients",
+                                   lab::Share{static_cast<uint64_t>(retries), clients}, share,
+                                   "sums of uniform waits"));
+  outcome.rows.back().course = 100;
 }
 
 Row steady_row(const lab::Setup& setup) {

@@ -34,9 +34,8 @@ TEST(GrowthSpot, AHopelessJobIsGivenUp) {
 }
 
 TEST(GrowthTheory, AClusterCanWinInTwoRanges) {
-  EXPECT_TRUE(run_briefly("growth", "", {"shared=4", "exponent=1.16"})
-                  .plots[0]
-                  .title.ends_with("25 to 33 or 44 to at least 64 machines"));
+  const lab::Outcome outcome = run_briefly("growth", "", {"shared=4", "exponent=1.16"});
+  EXPECT_TRUE(outcome.plots[0].title.ends_with("25 to 33 or 44 to at least 64 machines"));
 }
 
 }  // namespace

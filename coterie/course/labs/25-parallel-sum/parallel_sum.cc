@@ -51,12 +51,6 @@ std::vector<Sum> parts_of(uint64_t terms, size_t processes, Split how) {
   return parts;
 }
 
-Sum total_of(const std::vector<Sum>& parts) {
-  Sum total;
-  for (const Sum& part : parts) total.add(part);
-  return total;
-}
-
 // The total as the parent adds one part after the other, in percent of the true sum.
 std::vector<picture::PlotPoint> running_total(const Given& given, Split how) {
   std::vector<picture::PlotPoint> points = {{0, 0}};
@@ -172,8 +166,7 @@ void add_speedup(const lab::Setup& setup, const Given& given, lab::Outcome& outc
     outcome.rows.push_back(lab::approximated("the pool takes", 1e3 * took_s, 1e3 * expected_s(pool),
                                              slice_ms, "ms", "p s + W / min(p, c)"));
     outcome.answers.push_back({lab::spoken(measured.points.back().y, "times"),
-                               lab::spoken(theory.points.back().y, "times"),
-                               {}});
+                               lab::spoken(theory.points.back().y, "times")});
   }
   outcome.plots.push_back(
       {fmt::format("A pool of {} is best, at {} times the speed of a plain loop", best.x,

@@ -93,9 +93,7 @@ Result<Sum> sum_by_threads(const std::vector<Range>& ranges) {
   } catch (const std::system_error& error) {
     return fail(Fault::io, fmt::format("cannot start a thread: {}", error.what()));
   }
-  Sum total;
-  for (const Sum& part : parts) total.add(part);
-  return total;
+  return total_of(parts);
 }
 
 void measure(const lab::Setup& setup, Split how, lab::Outcome& outcome) {

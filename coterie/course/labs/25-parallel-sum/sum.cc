@@ -50,4 +50,10 @@ Sum sum_of_roots(Range range) {
   return {rounded, exact, range.count};
 }
 
+Sum total_of(const std::vector<Sum>& parts) {
+  Sum total;
+  for (const Sum& part : parts) total.add(part);
+  return total;
+}
+
 }  // namespace coterie::labs::summing

@@ -42,5 +42,6 @@ struct Sum {
 };
 
 Sum sum_of_roots(Range range);
+Sum total_of(const std::vector<Sum>& parts);  // added in this order
 
 }  // namespace coterie::labs::summing

@@ -186,8 +186,7 @@ lab::Answer strongest_model(const Survey& local_reads) {
   lab::Answer answer{fmt::format("{} of the histories are sequential, and {} linearizable",
                                  percent(local_reads.by(Consistency::sequential)),
                                  percent(local_reads.by(Consistency::linearizable))),
-                     "all nodes apply one log, some of them later",
-                     {}};
+                     "all nodes apply one log, some of them later"};
   if (local_reads.forbidden_by(Consistency::sequential) == 0) answer.choice = 1;
   return answer;
 }

@@ -82,8 +82,7 @@ class Simulated : public Database {
 
   Site site_of(NodeId node) const { return sites_[static_cast<size_t>(node.value - 1)]; }
   void draw(NodeId node, const std::string& text, uint64_t colour) {
-    if (std::exchange(drawn_[node], text) != text)
-      observers.diagram->stands(now(), node, picture::Standing::Role::other, text, colour);
+    observers.diagram->stands(now(), node, picture::Standing::Role::other, text, colour);
   }
 
   sim::MessageSimulator<Machine> world;
@@ -97,7 +96,6 @@ class Simulated : public Database {
   }
 
   std::vector<Site> sites_;  // by node
-  std::map<NodeId, std::string> drawn_;
 };
 
 primary_backup::Options options_of(const Deployment& deployment, NodeId node) {

@@ -164,11 +164,8 @@ class Cluster {
     if (!story_) return;
     const mr::Worker& worker = simulator_.machine(id).worker();
     const mr::Assign& assigned = worker.assigned();
-    const bool busy = worker.stage() == mr::Stage::computing;
-    const std::string text =
-        busy ? name_of(assigned.task) + (assigned.backup ? ", backup" : "") : "";
-    if (std::exchange(shown_[id], text) == text) return;
-    if (!busy) return story_->rests(simulator_.now(), id);
+    if (worker.stage() != mr::Stage::computing) return story_->rests(simulator_.now(), id);
+    const std::string text = name_of(assigned.task) + (assigned.backup ? ", backup" : "");
     const uint64_t colour = assigned.backup ? 3 : assigned.task.is_map() ? 1 : 2;
     story_->stands(simulator_.now(), id, picture::Standing::Role::other, text, colour);
   }
@@ -186,7 +183,6 @@ class Cluster {
   mr::Serial newest_attempt_;
   std::map<NodeId, std::set<uint32_t>> unassigned_;  // each worker's blocks that await a map task
   std::optional<picture::RunRecorder> story_;
-  std::map<NodeId, std::string> shown_;
 };
 
 }  // namespace

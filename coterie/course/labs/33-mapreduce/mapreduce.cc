@@ -23,10 +23,8 @@ using picture::Curve;
 // The mistakes.
 
 void split_at_blanks(std::string_view line, mr::Records& out) {
-  while (!line.empty()) {
-    out.push_back({std::string(line.substr(0, line.find(' '))), "1"});
-    line.remove_prefix(std::min(out.back().key.size() + 1, line.size()));
-  }
+  for (const std::string_view word : lab::split_at(line, ' '))
+    out.push_back({std::string(word), "1"});
 }
 
 void count_values(const std::string& word, const std::vector<std::string>& values,

@@ -31,9 +31,8 @@ TEST(MapReduceTheory, PageRankSolvesItsEquations) {
 TEST(MapReduceLab, TitlesSayWhatHappened) {
   const lab::Outcome outcome = run_briefly("mapreduce", "no-backup");
   EXPECT_EQ((outcome.finding + outcome.plots[0].title).find("backup"), std::string::npos);
-  EXPECT_TRUE(run_briefly("mapreduce", "equal-machines")
-                  .story.value()
-                  .title.starts_with("All workers are equally fast"));
+  const lab::Outcome equal = run_briefly("mapreduce", "equal-machines");
+  EXPECT_TRUE(equal.story.value().title.starts_with("All workers are equally fast"));
 }
 
 TEST(MapReduceLab, ClaimsTheRuleOfLocalityAndNotItsApproximation) {

@@ -1,6 +1,5 @@
 // How fast does gossip reach everybody, whom does it miss, and what does it cost to make sure?
 #include <algorithm>
-#include <cmath>
 #include <utility>
 
 #include <fmt/format.h>
@@ -83,13 +82,6 @@ Measured measure(const Variant& variant, const lab::Setup& setup) {
   return measured;
 }
 
-// The error is that of the theory's variance, which a few runs could only guess.
-Row against_chain(std::string name, const lab::Sample& sample, lab::Moments theory,
-                  std::string unit, std::string_view roughly) {
-  return simulated(std::move(name), sample, theory, std::move(unit),
-                   fmt::format("Markov chain; {}", roughly));
-}
-
 void add_spreading(const lab::Setup& setup, lab::Outcome& outcome) {
   const auto nodes = setup.settings.whole<size_t>("nodes");
   const double loss = setup.settings.real("loss");
@@ -101,9 +93,9 @@ void add_spreading(const lab::Setup& setup, lab::Outcome& outcome) {
     const Measured measured = measure(variant, setup);
     const rumours::Spreading theory =
         rumours::spreading(nodes, variant.style != Style::pull, variant.style != Style::push, loss);
-    outcome.rows.push_back(against_chain(measured.name + ": all know after", measured.rounds,
-                                         theory.rounds, "rounds",
-                                         growth[static_cast<size_t>(variant.style)]));
+    outcome.rows.push_back(
+        simulated(measured.name + ": all know after", measured.rounds, theory.rounds, "rounds",
+                  fmt::format("Markov chain; {}", growth[static_cast<size_t>(variant.style)])));
     Curve expected{variant.name, Curve::Role::theory};
     for (size_t round = 0; round <= rounds_plotted; ++round)
       expected.points.push_back(
@@ -118,9 +110,9 @@ void add_spreading(const lab::Setup& setup, lab::Outcome& outcome) {
   // Only a caller that hears "knew it" may stop.
   const lab::Moments residue =
       rumours::residue(nodes, (1 - loss) / setup.settings.whole<double>("k"));
-  outcome.rows.push_back(against_chain(alone.name + ": never hear it", alone.missed_percent,
-                                       {100 * residue.mean, 1e4 * residue.variance}, "%",
-                                       "s = e^-(k+1)(1-s)"));
+  outcome.rows.push_back(simulated(alone.name + ": never hear it", alone.missed_percent,
+                                   lab::Moments{100 * residue.mean, 1e4 * residue.variance}, "%",
+                                   "Markov chain; s = e^-(k+1)(1-s)"));
   outcome.answers = {answer_from(outcome.rows.front()), answer_from(outcome.rows.back())};
   outcome.rows.push_back(
       lab::counted("... with anti-entropy", backed.missed, 0, "nodes", "all go on asking"));
@@ -175,8 +167,7 @@ void add_trees(const lab::Setup& setup, lab::Outcome& outcome) {
                                       "a change alters all hashes above it"));
   outcome.answers.push_back({share(repairs.front().bytes) +
                                  (repairs.front().found == 0 ? ", and it is not repaired" : ""),
-                             share(sizes.expected_bytes(1)),
-                             {}});
+                             share(sizes.expected_bytes(1))});
 }
 
 void add_deltas(const lab::Setup& setup, lab::Outcome& outcome) {

@@ -1,6 +1,5 @@
 // The tables of split.h on PostgreSQL, with partitions and postgres_fdw. See real.h.
 #include <algorithm>
-#include <sstream>
 
 #include <fmt/format.h>
 
@@ -145,9 +144,7 @@ Result<void> add_plans(const Servers& servers, lab::Outcome& outcome) {
       SELECT concat(node ->> 'Node Type', ' on ', node ->> 'Relation Name') FROM jsonb_path_query(
         plan($$SELECT * FROM customers WHERE {}$$), 'strict $.** ? (exists (@."Relation Name"))') node)",
                                                     condition)));
-    std::vector<std::string> scans;
-    std::istringstream lines(plan);
-    for (std::string line; std::getline(lines, line);) scans.push_back(line);
+    const std::vector<std::string_view> scans = lab::split_at(plan, '\n');
     table.lines.push_back({condition, fmt::format("{}", fmt::join(scans, ", "))});
     outcome.rows.push_back(real::row(
         example(lab::counted(fmt::format("partitions read for {}", condition), scans.size(),
