@@ -104,11 +104,7 @@ Result<void> Journal::append(const Records& records) {
     bytes.append(header.view());
     bytes.append(record.view());
   }
-  for (std::string_view rest = bytes.view(); !rest.empty();) {
-    const auto count = system_call([&] { return ::write(file_.fd(), rest.data(), rest.size()); });
-    if (count < 0) return file_error(path_);
-    rest.remove_prefix(static_cast<size_t>(count));
-  }
+  if (const int error = os::write_all(file_.fd(), bytes.view())) return file_error(path_, error);
   if (::fdatasync(file_.fd()) != 0) return file_error(path_);
   return {};
 }

@@ -173,8 +173,7 @@ Result<Faults> read_faults(std::string_view names) {
 }
 
 const Request& Exercise::request(std::string_view type) const {
-  const auto found = std::find_if(requests.begin(), requests.end(),
-                                  [&](const Request& one) { return one.type == type; });
+  const auto found = std::ranges::find(requests, type, &Request::type);
   COTERIE_ASSERT(found != requests.end());
   return *found;
 }

@@ -93,8 +93,6 @@ constexpr Language table[] = {
 
 }  // namespace
 
-std::span<const Language> languages() { return table; }
-
 const Language* find_language(std::string_view name) {
   std::string meant = in_lower_case(name);
   if (meant == "cpp" || meant == "cxx") meant = "cc";

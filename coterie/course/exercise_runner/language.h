@@ -2,7 +2,6 @@
 // points in those that have a node library (coterie/course/exercises/lib).
 #pragma once
 
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -21,7 +20,6 @@ struct Language {
   std::string_view frame = {}, handler = {};
 };
 
-std::span<const Language> languages();
 // By its name or an ending without the point, in any case. Null: there is none.
 const Language* find_language(std::string_view name);
 

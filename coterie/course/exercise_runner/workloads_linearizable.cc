@@ -33,12 +33,6 @@ Aim crash_after(std::string_view type) {
   return {Aim::Strike::crash_all, [type](const Exchange& one) { return one.succeeded_as(type); }};
 }
 
-std::vector<Aim> repeated(int times, const std::vector<Aim>& round) {
-  std::vector<Aim> aims;
-  for (int i = 0; i < times; ++i) aims.insert(aims.end(), round.begin(), round.end());
-  return aims;
-}
-
 class Linearizable : public Workload {
  public:
   std::optional<Finding> check(Exchanges exchanges) const override {
@@ -234,7 +228,8 @@ class Lock final : public Linearizable {
     const auto is_never_released = [this](const Exchange& one) {
       return one.succeeded_as("acquire") && !to_release_.contains(one.client);
     };
-    return repeated(3, {crash_after("release"), {Aim::Strike::crash_all, is_never_released}});
+    const Aim release = crash_after("release"), lease{Aim::Strike::crash_all, is_never_released};
+    return {release, lease, release, lease, release, lease};
   }
 
  private:

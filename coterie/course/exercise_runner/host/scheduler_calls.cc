@@ -64,9 +64,7 @@ std::optional<Duration> read_time(const Tracee& tracee, uint64_t address,
 // Changes `call` into one that does not wait, and returns for how long it would have. `zeros`: the
 // address of a time of zero.
 std::optional<Duration> take_timeout(const Tracee& tracee, SystemCall& call, uint64_t zeros) {
-  const auto* kind =
-      std::find_if(std::begin(polling_calls), std::end(polling_calls),
-                   [&](const PollingCall& one) { return one.number == call.number; });
+  const auto* kind = std::ranges::find(polling_calls, call.number, &PollingCall::number);
   if (kind == std::end(polling_calls)) return Duration{};
   uint64_t& argument = call.arguments[kind->argument];
   switch (kind->timeout) {

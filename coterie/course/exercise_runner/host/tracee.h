@@ -16,8 +16,6 @@ namespace coterie::exercise {
 struct SystemCall {
   uint64_t number = 0;
   std::array<uint64_t, 6> arguments{};
-
-  bool operator==(const SystemCall&) const = default;
 };
 
 class Tracee {

@@ -109,9 +109,8 @@ class Collector {
             fmt::format("not named after any exercise: {}", list_of(unnamed)));
       students.push_back(std::move(student));
     }
-    std::stable_sort(students.begin(), students.end(), [](const Student& a, const Student& b) {
-      return in_lower_case(a.name) < in_lower_case(b.name);
-    });
+    std::ranges::stable_sort(students, {},
+                             [](const Student& one) { return in_lower_case(one.name); });
     return students;
   }
 
