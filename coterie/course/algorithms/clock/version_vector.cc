@@ -17,17 +17,8 @@ auto place_of(const std::vector<Dot>& entries, NodeId node) {
 }  // namespace
 
 const char* order_name(Order order) {
-  switch (order) {
-    case Order::equal:
-      return "equal";
-    case Order::before:
-      return "before";
-    case Order::after:
-      return "after";
-    case Order::concurrent:
-      return "concurrent";
-  }
-  return "";
+  static constexpr const char* names[] = {"equal", "before", "after", "concurrent"};
+  return names[static_cast<size_t>(order)];
 }
 
 VersionVector::VersionVector(std::initializer_list<Dot> seen) {

@@ -9,15 +9,8 @@
 namespace coterie::detect {
 
 const char* peer_event_name(PeerEvent::Kind kind) {
-  switch (kind) {
-    case PeerEvent::Kind::up:
-      return "up";
-    case PeerEvent::Kind::suspect:
-      return "suspect";
-    case PeerEvent::Kind::trust:
-      break;
-  }
-  return "trust";
+  static constexpr const char* names[] = {"up", "suspect", "trust"};
+  return names[static_cast<size_t>(kind)];
 }
 
 Heartbeater::Heartbeater(const HeartbeaterOptions& options, Now now)

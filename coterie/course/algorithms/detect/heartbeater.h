@@ -75,9 +75,8 @@ class Heartbeater {
   void step(Input&& input, Now now, Effects& out);
   Instant next_deadline() const { return std::min(heartbeat_at_, judge_at_); }
 
-  const std::vector<Peer>& peers() const { return peers_; }  // by id
-  const Peer* peer(NodeId id) const;                         // null: not a peer
-  std::vector<NodeId> suspected() const;                     // by id
+  const Peer* peer(NodeId id) const;      // null: not a peer
+  std::vector<NodeId> suspected() const;  // by id
 
  private:
   void beat(Instant now, Effects& out);
@@ -88,7 +87,7 @@ class Heartbeater {
 
   Duration interval_;
   uint64_t incarnation_;
-  std::vector<Peer> peers_;
+  std::vector<Peer> peers_;  // by id
   Instant started_;
   Instant heartbeat_at_;
   Instant patient_until_;

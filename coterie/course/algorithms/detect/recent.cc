@@ -25,12 +25,7 @@ void Recent::add(int64_t value) {
   squares_ += Wide{value} * value;
 }
 
-void Recent::clear() {
-  values_.clear();
-  oldest_ = 0;
-  sum_ = 0;
-  squares_ = 0;
-}
+void Recent::clear() { *this = Recent(limit_); }
 
 double Recent::mean() const {
   COTERIE_ASSERT(count() > 0);

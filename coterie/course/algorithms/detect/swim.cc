@@ -56,9 +56,8 @@ void Swim::tick(Turn& turn) {
 void Swim::leave(Turn& turn) {
   members_.learn({self_, incarnation_, Standing::dead}, random_);
   gossip_.add(self_);
-  std::vector<NodeId> some;
-  members_.pick(times_, {}, random_, some);
-  for (const NodeId member : some) send(member, Kind::ping, 0, {}, turn);
+  for (const NodeId member : members_.pick(times_, {}, random_))
+    send(member, Kind::ping, 0, {}, turn);
   left_ = true;
   answered_ = true;
   period_ends_at_ = Instant::never();
@@ -88,9 +87,8 @@ void Swim::begin_period(Turn& turn) {
 
 void Swim::ask_helpers(Turn& turn) {
   helpers_asked_ = true;
-  std::vector<NodeId> helpers;
-  members_.pick(options_.helpers, target_, random_, helpers);
-  for (const NodeId helper : helpers) send(helper, Kind::ping_request, probe_, target_, turn);
+  for (const NodeId helper : members_.pick(options_.helpers, target_, random_))
+    send(helper, Kind::ping_request, probe_, target_, turn);
 }
 
 void Swim::end_probe(Turn& turn) {
@@ -171,13 +169,10 @@ void Swim::send_members(NodeId to, Turn& turn) {
   for (size_t from = 0; from < all.size(); from += members_a_message) {
     const auto first = all.begin() + static_cast<ptrdiff_t>(from);
     const size_t count = std::min(members_a_message, all.size() - from);
+    std::vector<Claim> part(first, first + static_cast<ptrdiff_t>(count));
     counters_.sent += 1;
-    turn.out.messages.push_back({to,
-                                 {Kind::members,
-                                  incarnation_,
-                                  all.size(),
-                                  {},
-                                  {first, first + static_cast<ptrdiff_t>(count)}}});
+    turn.out.messages.push_back(
+        {to, {Kind::members, incarnation_, all.size(), {}, std::move(part)}});
   }
 }
 
@@ -186,9 +181,7 @@ void Swim::learn(const Claim& claim, Source source, Turn& turn) {
   const size_t lived = live();
   if (!members_.learn(claim, random_)) return;
   if (live() != lived) count_members();
-  const auto known = std::find_if(suspicions_.begin(), suspicions_.end(),
-                                  [&](const Suspicion& s) { return s.member == claim.member; });
-  if (known != suspicions_.end()) suspicions_.erase(known);
+  std::erase_if(suspicions_, [&](const Suspicion& s) { return s.member == claim.member; });
   if (claim.standing == Standing::suspect) {
     suspicions_.push_back({claim.member, turn.now + objection_});
   }

@@ -98,7 +98,6 @@ class Swim {
   const Claim* find(NodeId member) const { return members_.find(member); }  // null: unknown
   size_t live() const { return members_.others().size() + 1; }              // not dead; itself too
   uint32_t incarnation() const { return incarnation_; }
-  NodeId probing() const { return answered_ ? NodeId{} : target_; }  // 0: no answer is awaited
   const SwimCounters& counters() const { return counters_; }
 
  private:

@@ -10,15 +10,8 @@
 namespace coterie::detect {
 
 const char* standing_name(Standing standing) {
-  switch (standing) {
-    case Standing::alive:
-      return "alive";
-    case Standing::suspect:
-      return "suspect";
-    case Standing::dead:
-      break;
-  }
-  return "dead";
+  static constexpr const char* names[] = {"alive", "suspect", "dead"};
+  return names[static_cast<size_t>(standing)];
 }
 
 bool overrides(const Claim& claim, const Claim& known) {
@@ -122,31 +115,23 @@ NodeId SwimMembers::any_dead(Random& random) const {
   return {};
 }
 
-void SwimMembers::pick(size_t count, NodeId but, Random& random, std::vector<NodeId>& out) const {
+std::vector<NodeId> SwimMembers::pick(size_t count, NodeId but, Random& random) const {
   const bool without = std::find(others_.begin(), others_.end(), but) != others_.end();
   const size_t there = others_.size() - (without ? 1 : 0);
   count = std::min(count, there);
-  const size_t before = out.size();
-  const auto taken = [&](NodeId member) {
-    return member == but ||
-           std::find(out.begin() + static_cast<ptrdiff_t>(before), out.end(), member) != out.end();
-  };
+  std::vector<NodeId> picked;
   // With few helpers wanted a second draw is rare; with all of them it ends as well, and is short.
-  while (out.size() - before < count) {
+  while (picked.size() < count) {
     const NodeId member = any(random);
-    if (!taken(member)) out.push_back(member);
+    const bool taken = std::find(picked.begin(), picked.end(), member) != picked.end();
+    if (member != but && !taken) picked.push_back(member);
   }
+  return picked;
 }
 
 void SwimGossip::add(NodeId member) {
   if (told_.empty()) told_.resize(1);
-  for (std::vector<NodeId>& some : told_) {
-    const auto known = std::find(some.begin(), some.end(), member);
-    if (known == some.end()) continue;
-    some.erase(known);
-    size_ -= 1;
-    break;
-  }
+  for (std::vector<NodeId>& some : told_) size_ -= std::erase(some, member);
   told_[0].push_back(member);
   size_ += 1;
 }

@@ -35,8 +35,8 @@ class SwimMembers {
   // probes of one member lie at most 2 * others().size() - 1 periods.
   NodeId next(Random& random);
   NodeId any_dead(Random& random) const;  // REQUIRES: dead() > 0
-  // Up to `count` different ones, not `but`, appended.
-  void pick(size_t count, NodeId but, Random& random, std::vector<NodeId>& out) const;
+  // Up to `count` different ones, not `but`.
+  std::vector<NodeId> pick(size_t count, NodeId but, Random& random) const;
 
  private:
   size_t place(NodeId member) const;

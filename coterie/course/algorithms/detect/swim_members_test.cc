@@ -90,8 +90,7 @@ TEST(SwimMembers, PicksHelpersThatDifferAndAreNotTheTarget) {
   const SwimMembers members(self, 0, nodes(6), 100);
   Random random(1);
   for (size_t wanted = 0; wanted < 9; ++wanted) {
-    std::vector<NodeId> helpers;
-    members.pick(wanted, NodeId(3), random, helpers);
+    const std::vector<NodeId> helpers = members.pick(wanted, NodeId(3), random);
     const std::set<NodeId> different(helpers.begin(), helpers.end());
     EXPECT_EQ(helpers.size(), std::min<size_t>(wanted, 4));
     EXPECT_EQ(different.size(), helpers.size());

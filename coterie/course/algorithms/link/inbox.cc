@@ -23,9 +23,8 @@ Inbox::Arrival Inbox::take(uint64_t sequence, Payload&& payload, std::vector<Pay
   }
   delivered.push_back(std::move(payload));
   ++arrived_;
-  while (!early_.empty() && early_.begin()->first == arrived_ + 1) {
-    delivered.push_back(std::move(early_.begin()->second));
-    early_.erase(early_.begin());
+  while (auto next = early_.extract(arrived_ + 1)) {
+    delivered.push_back(std::move(next.mapped()));
     ++arrived_;
   }
   std::erase_if(ranges_, [&](const Range& range) { return range.last <= arrived_; });
@@ -35,15 +34,11 @@ Inbox::Arrival Inbox::take(uint64_t sequence, Payload&& payload, std::vector<Pay
 void Inbox::note_early(uint64_t sequence) {
   Range range{sequence, sequence};
   std::erase_if(ranges_, [&](const Range& other) {
-    if (other.last + 1 == sequence) {
-      range.first = other.first;
-      return true;
-    }
-    if (other.first == sequence + 1) {
-      range.last = other.last;
-      return true;
-    }
-    return false;
+    const bool just_before = other.last + 1 == sequence;
+    const bool just_after = other.first == sequence + 1;
+    if (just_before) range.first = other.first;
+    if (just_after) range.last = other.last;
+    return just_before || just_after;
   });
   ranges_.insert(ranges_.begin(), range);
 }

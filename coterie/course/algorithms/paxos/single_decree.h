@@ -71,7 +71,6 @@ class SingleDecree {
   void step(Input&& input, Now now, Effects& out);
   Instant next_deadline() const { return next_ballot_at_; }
 
-  const AcceptorState& acceptor() const { return acceptor_; }
   const std::optional<Proposal>& learned() const { return learned_; }
 
  private:

@@ -23,7 +23,6 @@ class Placement {
   std::vector<NodeId> order(std::string_view key) const;
   bool holds(NodeId node, std::string_view key) const;
   size_t replicas() const { return replicas_; }
-  const std::vector<NodeId>& nodes() const { return nodes_; }
 
  private:
   std::vector<NodeId> nodes_;

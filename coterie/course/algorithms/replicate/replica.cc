@@ -9,15 +9,8 @@
 namespace coterie::replicate {
 
 const char* outcome_name(Outcome outcome) {
-  switch (outcome) {
-    case Outcome::done:
-      return "done";
-    case Outcome::failed:
-      return "failed";
-    case Outcome::unknown:
-      return "unknown";
-  }
-  return "";
+  static constexpr const char* names[] = {"done", "failed", "unknown"};
+  return names[static_cast<size_t>(outcome)];
 }
 
 Replica::Replica(const Options& options, Now now, Store store)

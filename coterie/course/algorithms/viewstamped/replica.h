@@ -78,7 +78,7 @@ class Replica {
 
   Status status() const { return status_; }
   uint64_t view() const { return view_; }
-  NodeId primary() const { return primary_of(view_); }
+  NodeId primary() const { return NodeId(1 + view_ % options_.replicas); }
   bool leads() const { return status_ == Status::normal && primary() == options_.self; }
   const std::vector<Request>& log() const { return log_; }
   Index commit() const { return commit_; }
@@ -111,7 +111,6 @@ class Replica {
   void answer_recovery(NodeId from, uint64_t nonce, const Turn& turn) const;
   void collect_recovery_response(NodeId from, const Message& message, const Turn& turn);
 
-  NodeId primary_of(uint64_t view) const { return NodeId(1 + view % options_.replicas); }
   Index last() const { return Index(log_.size()); }
   const Request& entry(Index index) const { return log_[static_cast<size_t>(index.value - 1)]; }
   Message make(Message::Kind kind) const;
