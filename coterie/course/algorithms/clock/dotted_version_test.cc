@@ -2,6 +2,7 @@
 // them, or keeps them all.
 #include "coterie/course/algorithms/clock/dotted_version.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -132,8 +133,8 @@ struct Truth {
   std::vector<size_t> siblings(const std::set<size_t>& known) const {
     std::vector<size_t> newest;
     for (const size_t write : known)
-      if (std::none_of(known.begin(), known.end(),
-                       [&](size_t other) { return histories[other].count(write) != 0; }))
+      if (std::ranges::none_of(known,
+                               [&](size_t other) { return histories[other].contains(write); }))
         newest.push_back(write);
     return newest;
   }
@@ -153,15 +154,14 @@ RC_GTEST_PROP(SiblingsProperty, AreExactlyTheConcurrentWrites, ()) {
     const size_t at = *rc::gen::inRange<size_t>(0, 3);
     const State& from = read[*rc::gen::inRange<size_t>(0, read.size())];
     State& replica = replicas[at];
+    replica.known.insert(from.known.begin(), from.known.end());
     if (*rc::gen::inRange(0, 2) == 0) {
       const size_t write = truth.histories.size();
       truth.histories.push_back(from.known);
       replica.key.update(NodeId(at + 1), from.key.context(), write);
-      replica.known.insert(from.known.begin(), from.known.end());
       replica.known.insert(write);
     } else {
       replica.key.sync(from.key);
-      replica.known.insert(from.known.begin(), from.known.end());
     }
     std::vector<size_t> values = replica.key.values();
     std::sort(values.begin(), values.end());

@@ -55,8 +55,7 @@ TEST(TotalOrderMulticast, AllReplicasDeliverTheSameInTheSameOrder) {
     group.simulator.run_for(seconds(10));
     const Deliveries& first = group.delivered[NodeId(1)];
     ASSERT_EQ(first.size(), 200u);
-    EXPECT_TRUE(std::is_sorted(first.begin(), first.end(),
-                               [](const auto& x, const auto& y) { return x.stamp < y.stamp; }));
+    EXPECT_TRUE(std::ranges::is_sorted(first, {}, &TotalOrderMulticast::Delivery::stamp));
     for (uint64_t node = 2; node <= 4; ++node) EXPECT_EQ(group.delivered[NodeId(node)], first);
   }
 }

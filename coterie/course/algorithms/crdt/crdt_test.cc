@@ -26,12 +26,9 @@ struct Step {
 };
 
 std::vector<Step> any_steps() {
-  return *rc::gen::container<std::vector<Step>>(rc::gen::apply(
-      [](size_t replica, size_t from, int what) {
-        return Step{replica, from, what};
-      },
-      rc::gen::inRange<size_t>(0, replicas), rc::gen::inRange<size_t>(0, replicas),
-      rc::gen::inRange(-4, 5)));
+  const auto replica = rc::gen::inRange<size_t>(0, replicas);
+  return *rc::gen::container<std::vector<Step>>(
+      rc::gen::construct<Step>(replica, replica, rc::gen::inRange(-4, 5)));
 }
 
 template <class State>

@@ -146,7 +146,6 @@ TEST(Swim, APausedMemberIsDeadToOthersButBlamesNobody) {
   EXPECT_EQ(group.hold(seven, Standing::dead), 19u);
   group.simulator.unpause(seven);
   group.simulator.run_for(seconds(30));
-  EXPECT_EQ(group.hold(seven, Standing::alive), 20u);
   EXPECT_EQ(group.simulator.machine(seven).counters().unanswered, 0u);
   for (const NodeId node : group.everybody) EXPECT_EQ(group.hold(node, Standing::alive), 20u);
 }

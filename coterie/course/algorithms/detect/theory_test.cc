@@ -54,14 +54,9 @@ Mistakes mistakes_of(const Detector& detector, Duration interval, const Network&
       watch.heard(on_the_way.top().second, on_the_way.top().first, changes);
     }
     for (const Change& change : changes) {
-      if (!change.suspected) {
-        if (suspected != Instant::never())
-          mistakes.duration_s.add((change.at - suspected).seconds());
-        continue;
-      }
-      if (suspected != Instant::never())
-        mistakes.recurrence_s.add((change.at - suspected).seconds());
-      suspected = change.at;
+      Mean& since_suspicion = change.suspected ? mistakes.recurrence_s : mistakes.duration_s;
+      if (suspected != Instant::never()) since_suspicion.add((change.at - suspected).seconds());
+      if (change.suspected) suspected = change.at;
     }
     changes.clear();
     if (random.chance(network.loss)) continue;

@@ -76,6 +76,14 @@ class Group {
     ASSERT_EQ(leaders(), std::set<NodeId>{ids.back()});
     sent.clear();
   }
+  // The leader crashes, and one node notices.
+  void replace_leader(NodeId notices) {
+    elect_first_leader();
+    simulator.crash(ids.back());
+    simulator.input(notices, SuspectLeader{});
+    simulator.run_for(seconds(10));
+    EXPECT_EQ(leaders(), std::set<NodeId>{ids.back().previous()});
+  }
   uint64_t all_sent() const {
     uint64_t sum = 0;
     for (const auto& [kind, count] : sent) sum += count;
@@ -108,11 +116,7 @@ TEST(Bully, TheLowestThatFindsTheLeaderDeadCostsNSquaredMinusNMinusOne) {
   for (uint64_t n = 2; n <= 12; ++n) {
     for (uint64_t seed = 1; seed <= 5; ++seed) {
       Group group(n, only_elections, any_delay(seed));
-      group.elect_first_leader();
-      group.simulator.crash(NodeId(n));
-      group.simulator.input(NodeId(1), SuspectLeader{});
-      group.simulator.run_for(seconds(10));
-      EXPECT_EQ(group.leaders(), std::set<NodeId>{NodeId(n - 1)});
+      group.replace_leader(NodeId(1));
       if (n == 2) {  // then the lowest is the second highest
         EXPECT_EQ(group.all_sent(), 0u);
         continue;
@@ -128,11 +132,7 @@ TEST(Bully, TheLowestThatFindsTheLeaderDeadCostsNSquaredMinusNMinusOne) {
 TEST(Bully, TheSecondHighestThatFindsTheLeaderDeadCostsNMinusTwo) {
   for (uint64_t n = 2; n <= 12; ++n) {
     Group group(n, only_elections, {});
-    group.elect_first_leader();
-    group.simulator.crash(NodeId(n));
-    group.simulator.input(NodeId(n - 1), SuspectLeader{});
-    group.simulator.run_for(seconds(10));
-    EXPECT_EQ(group.leaders(), std::set<NodeId>{NodeId(n - 1)});
+    group.replace_leader(NodeId(n - 1));
     EXPECT_EQ(group.all_sent(), n - 2);
   }
 }

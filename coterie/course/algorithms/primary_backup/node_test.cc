@@ -2,6 +2,9 @@
 // linearizability.
 #include "coterie/course/algorithms/primary_backup/node.h"
 
+#include <algorithm>
+#include <ranges>
+
 #include <gtest/gtest.h>
 
 #include "coterie/tools/checker/check_history.h"
@@ -43,15 +46,11 @@ struct Cluster {
   }
   size_t place(NodeId node, uint64_t value) {  // from 1; 0: it is not there
     const std::vector<LogEntry>& log = disks[node].log;
-    return static_cast<size_t>(log.rend() -
-                               std::find_if(log.rbegin(), log.rend(),
-                                            [&](LogEntry entry) { return entry.value == value; }));
+    const auto found = std::ranges::find(log.rbegin(), log.rend(), value, &LogEntry::value);
+    return static_cast<size_t>(log.rend() - found);
   }
   Values values(NodeId node) {
-    Values all;
-    all.reserve(disks[node].log.size());
-    for (const LogEntry& entry : disks[node].log) all.push_back(entry.value);
-    return all;
+    return std::ranges::to<Values>(std::views::transform(disks[node].log, &LogEntry::value));
   }
   const View& view() const { return views.rbegin()->second; }
 

@@ -46,16 +46,14 @@ TEST(HandOff, HintsSurviveARestart) {
   simulator.run_for(seconds(10));
   // Once a few hints, then only the question whether it is back
   EXPECT_LT(simulator.sent(), sent + 90);
-  simulator.heal();
-  EXPECT_TRUE(simulator.run_until([&] { return simulator.agree(); }, seconds(1)));
+  EXPECT_TRUE(simulator.agree_after_healing(seconds(1)));
 }
 
 // A coordinator stops when one of its writes has left. Nobody knows of it, and no hint was noted;
 // but whoever reads the value from the one replica that has it gives it to the others.
 TEST(Repair, FinishesTheWriteOfACoordinatorThatStopped) {
   SimulatedStore simulator(3, {.quorums = {3, 3, 2}});
-  simulator.wait(simulator.put(1, "k", "old"));
-  simulator.run_for(milliseconds(10));
+  simulator.spread(1, "k", "old");
   simulator.on_event([&](const sim::TraceEvent& event, const Message* message) {
     const bool write = event.kind == sim::TraceEvent::Kind::sent && event.node == NodeId(1) &&
                        std::holds_alternative<Write>(*message);
@@ -104,8 +102,7 @@ TEST(HandOff, WithoutRoomForHintsAntiEntropyMustDoIt) {
 TEST(HandOff, AnOldConfirmationDoesNotSettleANewerWrite) {
   SimulatedStore simulator(2, {.quorums = {2, 1, 1}, .read_repair = false});
   simulator.set_path(NodeId(2), NodeId(1), {.delay = sim::Delay::constant(milliseconds(100))});
-  const Context seen = simulator.wait(simulator.put(1, "k", "old")).context;
-  simulator.run_for(milliseconds(10));
+  const Context seen = simulator.spread(1, "k", "old");
   simulator.block(NodeId(1), NodeId(2));
   simulator.put(1, "k", "new", seen);
   // The old one is confirmed, and what is handed over is lost
@@ -125,9 +122,8 @@ TEST(HandOff, ConflictsDoNotHoldUpTheOthers) {
     simulator.put(2, std::to_string(i), "b");
   }
   simulator.run_for(seconds(1));
-  simulator.heal();
   // The question whether the other is back, and a round trip for every 32 keys.
-  EXPECT_TRUE(simulator.run_until([&] { return simulator.agree(); }, milliseconds(200 + 2 * 18)));
+  EXPECT_TRUE(simulator.agree_after_healing(milliseconds(200 + 2 * 18)));
   EXPECT_EQ(simulator.store(1).conflicts(), 500u);
 }
 
@@ -153,8 +149,7 @@ TEST(AntiEntropy, FindsTheDifferencesAlone) {
     simulator.put(2, std::to_string(i + 500), "right", {}, Level::one);
   }
   simulator.run_for(seconds(1));
-  simulator.heal();
-  ASSERT_TRUE(simulator.run_until([&] { return simulator.agree(); }, seconds(10)));
+  ASSERT_TRUE(simulator.agree_after_healing(seconds(10)));
   EXPECT_EQ(simulator.store(3).size(), 2'000u);
   EXPECT_EQ(simulator.store(3).conflicts(), 1'000u);
   simulator.run_for(seconds(1));
@@ -208,8 +203,7 @@ TEST(AntiEntropy, AnyDeliveryComesToOneState) {
         if (random.chance(0.5)) seen[key] = answer.context;
         simulator.run_for(milliseconds(random.between(0, 10)));
       }
-      simulator.heal();
-      EXPECT_TRUE(simulator.run_until([&] { return simulator.agree(); }, seconds(30))) << seed;
+      EXPECT_TRUE(simulator.agree_after_healing(seconds(30))) << seed;
       EXPECT_EQ(simulator.store(1).size(), 5u);
       if (conflicts == Conflicts::last_writer_wins) {
         EXPECT_EQ(simulator.store(1).conflicts(), 0u);
@@ -224,17 +218,15 @@ TEST(SloppyQuorum, NodesBeyondTheReplicasStandIn) {
   SimulatedStore simulator(5, {.quorums = {3, 2, 2}, .sloppy = true});
   const std::vector<NodeId> order = simulator.machine(NodeId(1)).placement().order("k");
   const uint64_t here = order[3].value, there = order[0].value;
-  const Answer old = simulator.wait(simulator.put(there, "k", "old"));
-  simulator.run_for(milliseconds(10));
+  const Context old = simulator.spread(there, "k", "old");
   simulator.partition({order[3], order[4]});
-  const Answer misdirected = simulator.wait(simulator.put(here, "k", "new", old.context));
+  const Answer misdirected = simulator.wait(simulator.put(here, "k", "new", old));
   EXPECT_EQ(misdirected.outcome, Outcome::failed);  // it does not know yet that they are cut off
   EXPECT_EQ(misdirected.ask, order[0]);
   simulator.wait(simulator.get(here, "k"));
   for (int i = 1; i <= 2; ++i) {
     EXPECT_EQ(simulator.machine(NodeId(here)).coordinator("k"), NodeId(here));
-    const Answer written =
-        simulator.wait(simulator.put(here, "k", "new" + std::to_string(i), old.context));
+    const Answer written = simulator.wait(simulator.put(here, "k", "new" + std::to_string(i), old));
     EXPECT_EQ(written.outcome, Outcome::done);
     const Answer read = simulator.wait(simulator.get(order[4].value, "k"));
     EXPECT_EQ(read.outcome, Outcome::done);
@@ -297,8 +289,7 @@ TEST(AntiEntropy, AWipedReplicaIsFilledAndTakenForANewWriter) {
   simulator.partition({NodeId(1)});
   simulator.restart(NodeId(1));
   simulator.wait(simulator.put(1, "k", "after", {}, Level::one));
-  simulator.heal();
-  ASSERT_TRUE(simulator.run_until([&] { return simulator.agree(); }, seconds(10)));
+  ASSERT_TRUE(simulator.agree_after_healing(seconds(10)));
   EXPECT_EQ(simulator.store(1).versions("k").size(), 4u);
 }
 

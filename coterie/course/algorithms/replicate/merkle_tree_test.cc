@@ -56,8 +56,7 @@ TEST(MerkleTree, AloneBringsReplicasTogetherDespiteFaults) {
       store.run_for(milliseconds(10));
     }
     ASSERT_FALSE(store.agree());
-    store.heal();
-    ASSERT_TRUE(store.run_until([&] { return store.agree(); }, seconds(10))) << seed;
+    ASSERT_TRUE(store.agree_after_healing(seconds(10))) << seed;
   }
 }
 

@@ -18,8 +18,7 @@ Options forgetting() {
 TEST(Remove, TakesAwayWhatItsContextTellsOf) {
   SimulatedStore simulator(3, {});
   const Context seen = simulator.wait(simulator.put(1, "k", "old")).context;
-  simulator.wait(simulator.put(2, "k", "unseen"));
-  simulator.run_for(milliseconds(10));
+  simulator.spread(2, "k", "unseen");
   const Answer removed = simulator.wait(simulator.remove(3, "k", seen));
   EXPECT_EQ(removed.outcome, Outcome::done);
   EXPECT_EQ(removed.values, Texts{"unseen"});
@@ -31,8 +30,7 @@ TEST(Remove, TakesAwayWhatItsContextTellsOf) {
 
 TEST(Remove, WithLastWriterWinsTakesAwayAll) {
   SimulatedStore simulator(3, {.conflicts = Conflicts::last_writer_wins});
-  simulator.wait(simulator.put(1, "k", "old"));
-  simulator.run_for(milliseconds(10));
+  simulator.spread(1, "k", "old");
   EXPECT_EQ(simulator.wait(simulator.remove(2, "k", {})).values, Texts{});
   EXPECT_EQ(simulator.wait(simulator.get(3, "k")).values, Texts{});
 }
@@ -43,14 +41,12 @@ TEST(Remove, AReplicaThatMissedItDoesNotBringTheValueBack) {
     Options options = comparing;
     options.conflicts = conflicts;
     SimulatedStore simulator(3, options);
-    const Context seen = simulator.wait(simulator.put(1, "k", "old")).context;
-    simulator.run_for(milliseconds(10));
+    const Context seen = simulator.spread(1, "k", "old");
     simulator.partition({NodeId(3)});
     simulator.wait(simulator.remove(1, "k", seen));
     simulator.run_for(seconds(1));
     EXPECT_EQ(simulator.store(3).versions("k").values(), Texts{"old"});
-    simulator.heal();
-    ASSERT_TRUE(simulator.run_until([&] { return simulator.agree(); }, seconds(60)));
+    ASSERT_TRUE(simulator.agree_after_healing(seconds(60)));
     EXPECT_EQ(simulator.store(1).versions("k").values(), Texts{});
     EXPECT_EQ(simulator.store(1).size(), 1u);  // the tombstone, for ever
   }
@@ -103,8 +99,7 @@ TEST(Tombstones, WaitForThoseWhoseHintIsKept) {
   options.hints_most = 10;
   options.quorums = {2, 1, 1};
   SimulatedStore simulator(2, options);
-  const Context seen = simulator.wait(simulator.put(1, "k", "old")).context;
-  simulator.run_for(milliseconds(10));
+  const Context seen = simulator.spread(1, "k", "old");
   simulator.stop(2);
   simulator.wait(simulator.remove(1, "k", seen));
   simulator.run_for(seconds(300));
@@ -117,8 +112,7 @@ TEST(Tombstones, WaitForThoseWhoseHintIsKept) {
 // What Options::tombstones_kept says of its limit.
 TEST(Tombstones, WhoWasAwayForLongerBringsTheValueBack) {
   SimulatedStore simulator(3, forgetting());
-  const Context seen = simulator.wait(simulator.put(1, "k", "undead")).context;
-  simulator.run_for(milliseconds(10));
+  const Context seen = simulator.spread(1, "k", "undead");
   simulator.stop(3);
   simulator.wait(simulator.remove(1, "k", seen));
   simulator.run_for(seconds(70));

@@ -1,6 +1,7 @@
 // What a client sees: values, conflicts, and honest answers on both sides of a cut.
 #include "coterie/course/algorithms/replicate/replica.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "coterie/course/algorithms/replicate/simulated_store_for_test.h"
@@ -36,8 +37,7 @@ TEST(Replica, KeepsBothValuesUntilSomebodyHasSeenBoth) {
   simulator.wait(left), simulator.wait(right);
   simulator.run_for(milliseconds(10));
   const Answer conflict = simulator.wait(simulator.get(2, "k"));
-  EXPECT_EQ(std::set<std::string>(conflict.values.begin(), conflict.values.end()),
-            (std::set<std::string>{"left", "right"}));
+  EXPECT_THAT(conflict.values, testing::UnorderedElementsAre("left", "right"));
   EXPECT_EQ(simulator.store(2).conflicts(), 1u);
   EXPECT_EQ(simulator.wait(simulator.put(2, "k", "both", conflict.context)).values, Texts{"both"});
   simulator.run_for(milliseconds(10));
@@ -68,8 +68,7 @@ TEST(Replica, LevelsWaitForAsManyAsTheySay) {
 // "failed". Afterwards the node knows that it is alone, and nothing is begun.
 TEST(Cut, QuorumsServeTheMajorityAndAnswerTheMinorityHonestly) {
   SimulatedStore simulator(3, {});
-  const Context seen = simulator.wait(simulator.put(2, "k", "old")).context;
-  simulator.run_for(milliseconds(10));
+  const Context seen = simulator.spread(2, "k", "old");
   simulator.partition({NodeId(1)});
   const Answer first = simulator.wait(simulator.put(1, "k", "lonely", seen));
   EXPECT_EQ(first.outcome, Outcome::unknown);
@@ -80,12 +79,10 @@ TEST(Cut, QuorumsServeTheMajorityAndAnswerTheMinorityHonestly) {
   EXPECT_EQ(simulator.wait(simulator.get(1, "k")).outcome, Outcome::failed);
   EXPECT_EQ(simulator.now(), Instant{milliseconds(1012).ns});
   EXPECT_EQ(simulator.wait(simulator.put(3, "k", "new", seen)).outcome, Outcome::done);
-  simulator.heal();
-  ASSERT_TRUE(simulator.run_until([&] { return simulator.agree(); }, seconds(1)));
+  ASSERT_TRUE(simulator.agree_after_healing(seconds(1)));
   const Texts values = simulator.wait(simulator.get(1, "k")).values;
   // Both writers had seen "old"
-  EXPECT_EQ(std::set<std::string>(values.begin(), values.end()),
-            (std::set<std::string>{"lonely", "new"}));
+  EXPECT_THAT(values, testing::UnorderedElementsAre("lonely", "new"));
 }
 
 TEST(Cut, WithoutFailFastEachRequestTakesItsTime) {
@@ -109,8 +106,7 @@ TEST(Cut, OneReplicaIsEnoughOnBothSides) {
   EXPECT_EQ(simulator.wait(simulator.get(1, "k", Level::one)).values, Texts{"left"});
   EXPECT_EQ(simulator.wait(simulator.get(3, "k", Level::one)).values, Texts{"right"});
   EXPECT_FALSE(simulator.agree());
-  simulator.heal();
-  ASSERT_TRUE(simulator.run_until([&] { return simulator.agree(); }, seconds(1)));
+  ASSERT_TRUE(simulator.agree_after_healing(seconds(1)));
   EXPECT_EQ(simulator.wait(simulator.get(2, "k", Level::one)).values.size(), 2u);
 }
 
@@ -122,8 +118,7 @@ TEST(Cut, TheLastWriterWinsAndTheOtherWriteIsLost) {
   simulator.run_for(milliseconds(1));
   EXPECT_EQ(simulator.wait(simulator.put(2, "k", "right", {}, Level::one)).outcome, Outcome::done);
   simulator.run_for(seconds(1));
-  simulator.heal();
-  ASSERT_TRUE(simulator.run_until([&] { return simulator.agree(); }, seconds(1)));
+  ASSERT_TRUE(simulator.agree_after_healing(seconds(1)));
   for (uint64_t node = 1; node <= 3; ++node)
     EXPECT_EQ(simulator.wait(simulator.get(node, "k")).values, Texts{"right"});
   EXPECT_EQ(simulator.store(1).conflicts(), 0u);  // nothing shows that there was one

@@ -54,6 +54,12 @@ class SimulatedStore : public sim::MessageSimulator<Replica> {
     EXPECT_TRUE(run_until([&] { return answers.contains(request); }, seconds(10)));
     return answers[request];
   }
+  // Writes, and gives the replicas beyond the quorum time to get it too.
+  Context spread(uint64_t node, const std::string& key, const std::string& value) {
+    Context context = wait(put(node, key, value)).context;
+    run_for(milliseconds(10));
+    return context;
+  }
 
   // The node goes down, and will find when it comes back what it has asked to be saved: all.
   void stop(uint64_t node) {
@@ -73,6 +79,10 @@ class SimulatedStore : public sim::MessageSimulator<Replica> {
       if (store(id).digest() != store(1).digest()) return false;
     }
     return true;
+  }
+  bool agree_after_healing(Duration at_most) {
+    heal();
+    return run_until([&] { return agree(); }, at_most);
   }
 
   std::map<uint64_t, Answer> answers;
