@@ -27,8 +27,8 @@ class Wall {
 
   // The statements for what is blocked at one time.
   std::vector<Cut> say(const Links& links, const Span& span) const {
-    if (auto cut = sides(links)) return {with_span(*cut, span)};
-    if (auto cut = one_way(links)) return {with_span(*cut, span)};
+    if (auto cut = sides(links, span)) return {*cut};
+    if (auto cut = one_way(links, span)) return {*cut};
     std::vector<Cut> cuts;
     for (const auto& [from, to] : links) {
       if (links.contains({to, from})) {
@@ -41,11 +41,6 @@ class Wall {
   }
 
  private:
-  static Cut with_span(Cut cut, const Span& span) {
-    cut.span = span;
-    return cut;
-  }
-
   // "1 2", or "A B" where the nodes have names.
   std::string names(const Side& side) const {
     std::string text;
@@ -71,7 +66,7 @@ class Wall {
   }
 
   // Groups with nothing passing between any two of them, in either direction.
-  std::optional<Cut> sides(const Links& links) const {
+  std::optional<Cut> sides(const Links& links, const Span& span) const {
     std::vector<Side> groups;
     std::map<size_t, size_t> group_of;
     for (size_t lane = 0; lane < run_.nodes.size(); ++lane) {
@@ -87,7 +82,7 @@ class Wall {
         if (a != b && links.contains({a, b}) != (group_of[a] != group_of[b])) return std::nullopt;
       }
     }
-    Cut cut;
+    Cut cut{span, {}, false, {}};
     for (const Side& group : groups)
       cut.text += fmt::format("{}{}", cut.text.empty() ? "" : " | ", names(group));
     for (size_t gap = 0; gap + 1 < run_.nodes.size(); ++gap) {
@@ -97,7 +92,7 @@ class Wall {
   }
 
   // From all of one side to all of the other, and not back.
-  std::optional<Cut> one_way(const Links& links) const {
+  std::optional<Cut> one_way(const Links& links, const Span& span) const {
     Side from, to;
     for (const auto& [a, b] : links) {
       from.insert(a);
@@ -107,7 +102,7 @@ class Wall {
     for (const size_t lane : from) {
       if (to.contains(lane)) return std::nullopt;
     }
-    return between(from, to, ">", {});
+    return between(from, to, ">", span);
   }
 
   const Run& run_;
@@ -130,8 +125,7 @@ std::vector<Cut> cuts_of(const Run& run) {
     changes.push_back({blocked.span.start_ns, true, link});
     changes.push_back({blocked.span.end_ns, false, link});
   }
-  std::stable_sort(changes.begin(), changes.end(),
-                   [](const Change& a, const Change& b) { return a.at_ns < b.at_ns; });
+  std::ranges::stable_sort(changes, {}, &Change::at_ns);
   std::vector<Cut> cuts;
   std::map<std::pair<size_t, size_t>, int> depth;  // spans of one link may overlap
   Links links;

@@ -88,20 +88,9 @@ void mend_spans(Run& run) {
 void stretch_span(Run& run) {
   Span& span = run.span;
   span.end_ns = std::max(span.start_ns, span.end_ns);
-  for (const ClientOperation& one : run.operations) {
-    span.start_ns = std::min(span.start_ns, one.operation.called_ns);
-    span.end_ns = std::max(span.end_ns, one.operation.called_ns);
-    if (one.operation.outcome != checker::Outcome::unknown)
-      span.end_ns = std::max(span.end_ns, one.operation.returned_ns);
-  }
+  for (const ClientOperation& one : run.operations) stretch(span, one.operation);
   // A picture needs an axis.
   if (span.end_ns == span.start_ns) span.end_ns += 1'000;
-}
-
-template <class Things, class Key>
-void order(Things& things, Key key) {
-  std::stable_sort(things.begin(), things.end(),
-                   [&](const auto& a, const auto& b) { return key(a) < key(b); });
 }
 
 // Counts what is dropped, by name.
@@ -163,14 +152,15 @@ Run complete(Run run) {
   stretch_span(run);
   count_from_start(run);
   mend_spans(run);
-  order(run.messages, [](const Message& message) { return message.sent_ns; });
-  order(run.conditions, [](const Condition& condition) { return condition.span.start_ns; });
-  order(run.marks, [](const Mark& mark) { return mark.at_ns; });
-  order(run.blocked, [](const Blocked& blocked) { return blocked.span.start_ns; });
-  order(run.disk, [](const DiskWork& work) { return work.submitted_ns; });
-  order(run.clocks, [](const ClockReading& reading) { return reading.at_ns; });
-  order(run.standings, [](const Standing& standing) { return standing.span.start_ns; });
-  order(run.commits, [](const Commit& commit) { return commit.at_ns; });
+  const auto start = [](const auto& thing) { return thing.span.start_ns; };
+  std::ranges::stable_sort(run.messages, {}, &Message::sent_ns);
+  std::ranges::stable_sort(run.conditions, {}, start);
+  std::ranges::stable_sort(run.marks, {}, &Mark::at_ns);
+  std::ranges::stable_sort(run.blocked, {}, start);
+  std::ranges::stable_sort(run.disk, {}, &DiskWork::submitted_ns);
+  std::ranges::stable_sort(run.clocks, {}, &ClockReading::at_ns);
+  std::ranges::stable_sort(run.standings, {}, start);
+  std::ranges::stable_sort(run.commits, {}, &Commit::at_ns);
   std::vector<size_t>& violated = run.verdict.operations;
   std::erase_if(violated, [&](size_t i) { return i >= run.operations.size(); });
   std::sort(violated.begin(), violated.end());
@@ -180,9 +170,8 @@ Run complete(Run run) {
 
 std::vector<size_t> decisive_operations(const Run& run) {
   std::vector<size_t> ordered = run.verdict.operations;
-  std::stable_sort(ordered.begin(), ordered.end(), [&](size_t a, size_t b) {
-    return run.operations[a].operation.called_ns < run.operations[b].operation.called_ns;
-  });
+  std::ranges::stable_sort(ordered, {},
+                           [&](size_t i) { return run.operations[i].operation.called_ns; });
   if (ordered.size() > decisive_operations_max)
     ordered.erase(ordered.begin(), ordered.end() - decisive_operations_max);
   return ordered;
@@ -227,21 +216,15 @@ Run narrowed(const Run& run, const Span& window) {
                 [&](const Mark& mark) { return in(mark.at_ns); });
   omitting.keep(part.commits, "advances of commit indexes",
                 [&](const Commit& commit) { return in(commit.at_ns); });
-  const auto lasts = [&](const auto& thing) {
-    return meets(window, thing.span.start_ns, thing.span.end_ns);
+  const auto outside = [&](const auto& thing) {
+    return !meets(window, thing.span.start_ns, thing.span.end_ns);
   };
-  std::erase_if(part.conditions, [&](const Condition& one) { return !lasts(one); });
-  std::erase_if(part.blocked, [&](const Blocked& one) { return !lasts(one); });
-  std::erase_if(part.standings, [&](const Standing& one) { return !lasts(one); });
+  std::erase_if(part.conditions, outside);
+  std::erase_if(part.blocked, outside);
+  std::erase_if(part.standings, outside);
   part.span = window;
   // The violated operations are in it wherever they are.
-  for (const size_t i : part.verdict.operations) {
-    const checker::Operation& operation = part.operations[i].operation;
-    part.span.start_ns = std::min(part.span.start_ns, operation.called_ns);
-    part.span.end_ns = std::max(part.span.end_ns, operation.called_ns);
-    if (operation.outcome != checker::Outcome::unknown)
-      part.span.end_ns = std::max(part.span.end_ns, operation.returned_ns);
-  }
+  for (const size_t i : part.verdict.operations) stretch(part.span, part.operations[i].operation);
   return part;
 }
 

@@ -5,6 +5,7 @@
 #include <concepts>
 #include <iterator>
 #include <map>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -28,20 +29,14 @@ class Writer {
     if (out_.back() != '{') out_ += ",\n";
     fmt::format_to(std::back_inserter(out_), "\"{}\":", name);
   }
-  void text_member(std::string_view name, std::string_view text) {
-    member(name);
-    out_ += json_quoted(text);
-  }
 
   // One line of numbers for each thing.
   template <class Things, class Row>
   void rows(std::string_view name, const Things& things, Row row) {
     member(name);
     out_ += '[';
-    bool first = true;
     for (const auto& thing : things) {
-      out_ += first ? "[" : ",\n[";
-      first = false;
+      out_ += out_.back() == '[' ? "[" : ",\n[";
       row(thing);
       out_ += ']';
     }
@@ -50,8 +45,7 @@ class Writer {
   // A text stands as its place in the table of texts, given from left to right by every compiler.
   template <class... Fields>
   void numbers(const Fields&... all) {
-    bool first = true;
-    ((put(all, first)), ...);
+    (put(all), ...);
   }
 
   int64_t at(int64_t ns) const { return ns - run_.span.start_ns; }
@@ -70,15 +64,14 @@ class Writer {
   }
 
  private:
-  void put(std::string_view text, bool& first) {
+  void put(std::string_view text) {
     const auto [found, fresh] = texts_.emplace(readable(text), texts_.size());
     if (fresh) ordered_.push_back(found->first);
-    put(found->second, first);
+    put(found->second);
   }
   template <std::integral Number>
-  void put(Number number, bool& first) {
-    if (!first) out_ += ',';
-    first = false;
+  void put(Number number) {
+    if (out_.back() != '[') out_ += ',';
     fmt::format_to(std::back_inserter(out_), "{}", static_cast<int64_t>(number));
   }
 
@@ -89,11 +82,6 @@ class Writer {
   std::vector<std::string> ordered_;
 };
 
-template <class Enum>
-int number_of(Enum value) {
-  return static_cast<int>(value);
-}
-
 void write_operations(Writer& out, const Run& run) {
   const std::vector<size_t>& violated = run.verdict.operations;
   size_t i = 0;
@@ -103,7 +91,7 @@ void write_operations(Writer& out, const Run& run) {
     const int64_t returned = std::max(operation.called_ns, operation.returned_ns);
     const bool accused = std::binary_search(violated.begin(), violated.end(), i++);
     out.numbers(operation.client, out.lane(one.node), out.at(operation.called_ns),
-                open ? int64_t{-1} : out.at(returned), number_of(operation.outcome),
+                open ? int64_t{-1} : out.at(returned), std::to_underlying(operation.outcome),
                 call_text(operation), result_text(operation), accused,
                 operation.order ? static_cast<int64_t>(*operation.order) : int64_t{-1});
   });
@@ -113,28 +101,29 @@ void write_messages(Writer& out, const Run& run) {
   out.rows("messages", run.messages, [&](const Message& message) {
     out.numbers(message.number, out.lane(message.from), out.lane(message.to),
                 out.at(message.sent_ns), message.ended_ns - message.sent_ns,
-                number_of(message.fate), (message.copy ? 1 : 0) | (message.routine ? 2 : 0),
-                message.kind, message.text, message.why, message.size_bytes);
+                std::to_underlying(message.fate),
+                (message.copy ? 1 : 0) | (message.routine ? 2 : 0), message.kind, message.text,
+                message.why, message.size_bytes);
   });
   out.rows("disk", run.disk, [&](const DiskWork& work) {
     out.numbers(out.lane(work.node), out.at(work.submitted_ns), work.ended_ns - work.submitted_ns,
-                number_of(work.fate), work.durable, work.text);
+                std::to_underlying(work.fate), work.durable, work.text);
   });
 }
 
 void write_nodes(Writer& out, const Run& run) {
   out.rows("nodes", run.nodes, [&](const Node& node) { out.numbers(node.id, name_of(node)); });
   out.rows("conditions", run.conditions, [&](const Condition& condition) {
-    out.numbers(out.lane(condition.node), number_of(condition.kind),
+    out.numbers(out.lane(condition.node), std::to_underlying(condition.kind),
                 out.at(condition.span.start_ns), out.at(condition.span.end_ns), condition.why);
   });
   out.rows("marks", run.marks, [&](const Mark& mark) {
-    out.numbers(out.lane(mark.node), number_of(mark.kind), out.at(mark.at_ns), mark.text);
+    out.numbers(out.lane(mark.node), std::to_underlying(mark.kind), out.at(mark.at_ns), mark.text);
   });
   out.rows("standings", run.standings, [&](const Standing& standing) {
-    out.numbers(out.lane(standing.node), number_of(standing.role), out.at(standing.span.start_ns),
-                out.at(standing.span.end_ns), standing.term, out.lane(standing.leader),
-                standing.text);
+    out.numbers(out.lane(standing.node), std::to_underlying(standing.role),
+                out.at(standing.span.start_ns), out.at(standing.span.end_ns), standing.term,
+                out.lane(standing.leader), standing.text);
   });
   out.rows("commits", run.commits, [&](const Commit& commit) {
     out.numbers(out.lane(commit.node), out.at(commit.at_ns), commit.index);
@@ -147,7 +136,7 @@ void write_nodes(Writer& out, const Run& run) {
 void write_cuts(Writer& out, const Run& run) {
   out.rows("cuts", cuts_of(run), [&](const Cut& cut) {
     out.numbers(out.at(cut.span.start_ns), out.at(cut.span.end_ns), cut.one_way, cut.text);
-    for (const size_t gap : cut.gaps) out.raw(fmt::format(",{}", gap));
+    for (const size_t gap : cut.gaps) out.numbers(gap);
   });
 }
 
@@ -158,7 +147,8 @@ std::string page_data(const Run& run, const Span& focus) {
   out.raw("{");
   const std::string since =
       run.origin_ns == 0 ? "" : fmt::format(" since {}", time_text(run.origin_ns, 1));
-  out.text_member("time", readable(run.time) + since);
+  out.member("time");
+  out.raw(json_quoted(readable(run.time) + since));
   out.member("simulated");
   out.raw(run.simulated ? "1" : "0");
   out.rows("spans", std::vector<Span>{run.span, focus},

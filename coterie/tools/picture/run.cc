@@ -5,6 +5,13 @@
 
 namespace coterie::picture {
 
+void stretch(Span& span, const checker::Operation& operation) {
+  span.start_ns = std::min(span.start_ns, operation.called_ns);
+  span.end_ns = std::max(span.end_ns, operation.called_ns);
+  if (operation.outcome != checker::Outcome::unknown)
+    span.end_ns = std::max(span.end_ns, operation.returned_ns);
+}
+
 Run run_of(const checker::History& history) {
   Run run;
   run.time = "time";
@@ -12,10 +19,7 @@ Run run_of(const checker::History& history) {
   if (history.empty()) return run;
   run.span = {history[0].called_ns, history[0].called_ns};
   for (const checker::Operation& operation : history) {
-    run.span.start_ns = std::min(run.span.start_ns, operation.called_ns);
-    run.span.end_ns = std::max(run.span.end_ns, operation.called_ns);
-    if (operation.outcome != checker::Outcome::unknown)
-      run.span.end_ns = std::max(run.span.end_ns, operation.returned_ns);
+    stretch(run.span, operation);
     run.operations.push_back({operation, 0});
   }
   return run;

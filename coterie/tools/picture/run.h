@@ -126,6 +126,9 @@ struct Commit {
   uint64_t index = 0;
 };
 
+// Widens the span over the operation's call, and over its return if that is known.
+void stretch(Span& span, const checker::Operation& operation);
+
 struct ClientOperation {
   checker::Operation operation;
   uint32_t node = 0;  // that it was sent to; 0: not known

@@ -20,18 +20,10 @@ Run busy_run(size_t messages, bool routine) {
   picture::Run run = test_run();
   for (size_t i = 0; i < messages; ++i) {
     const auto at_ns = static_cast<int64_t>(i) * 1'000 * test_ms / static_cast<int64_t>(messages);
-    run.messages.push_back({100 + i,
-                            1,
-                            2,
-                            at_ns,
-                            at_ns + test_ms,
-                            Message::Fate::delivered,
-                            false,
-                            routine,
-                            "heartbeat",
-                            "heartbeat t1",
-                            {},
-                            50});
+    Message message{100 + i, 1, 2, at_ns, at_ns + test_ms, {}, false, routine, {}, {}, {}, 50};
+    message.kind = "heartbeat";
+    message.text = "heartbeat t1";
+    run.messages.push_back(std::move(message));
   }
   return run;
 }
@@ -88,8 +80,7 @@ TEST(Html, HostileTextsStayTexts) {
 }
 
 TEST(Html, LeavesOutTheRoutineFirstAndSaysSo) {
-  HtmlOptions options;
-  options.bytes_max = html_bytes_least;
+  const HtmlOptions options{.bytes_max = html_bytes_least};
   const std::string page = space_time_html(busy_run(6'000, true), options);
   EXPECT_LE(page.size(), options.bytes_max);
   EXPECT_TRUE(has(page, "routine messages that arrived"));
@@ -99,8 +90,7 @@ TEST(Html, LeavesOutTheRoutineFirstAndSaysSo) {
 TEST(Html, NarrowsAroundTheViolationWhenThatIsNotEnough) {
   picture::Run run = busy_run(20'000, false);
   run.narrow = "--from 1s --to 2s";
-  HtmlOptions options;
-  options.bytes_max = html_bytes_least;
+  const HtmlOptions options{.bytes_max = html_bytes_least};
   const std::string page = space_time_html(run, options);
   EXPECT_LE(page.size(), options.bytes_max);
   EXPECT_TRUE(has(page, " messages"));
@@ -118,15 +108,12 @@ TEST(Html, WhatWasLeftOutOnPurposeIsNotMissing) {
 }
 
 TEST(Html, CountsEventsToo) {
-  HtmlOptions options;
-  options.events_max = 500;
-  const std::string page = space_time_html(busy_run(2'000, false), options);
+  const std::string page = space_time_html(busy_run(2'000, false), {.events_max = 500});
   EXPECT_TRUE(has(page, "Not everything is drawn"));
 }
 
 TEST(Html, AWindowThatIsAskedForIsDrawn) {
-  HtmlOptions options;
-  options.window = Span{450 * test_ms, 580 * test_ms};
+  const HtmlOptions options{.window = Span{450 * test_ms, 580 * test_ms}};
   const std::string page = space_time_html(test_run(), options);
   EXPECT_TRUE(has(page, "vote request t2"));
   EXPECT_FALSE(has(page, "heartbeat t1"));
@@ -155,8 +142,7 @@ TEST(Html, IsNeverTooLarge) {
         1, {"set", "x", {std::string(180, 'v') + std::to_string(i)}}, "OK", 0, 1'000, 1));
   }
   run.verdict.why += std::string(100'000, 'w');
-  HtmlOptions options;
-  options.bytes_max = html_bytes_least;
+  const HtmlOptions options{.bytes_max = html_bytes_least};
   const std::string page = space_time_html(run, options);
   EXPECT_LE(page.size(), options.bytes_max);
   EXPECT_TRUE(has(page, "the violated operations alone are too many"));

@@ -74,9 +74,8 @@ std::string accused_item(const Run& run, size_t i) {
 std::string accused_list(const Run& run) {
   std::vector<size_t> accused = run.verdict.operations;
   if (accused.empty()) return "";
-  std::stable_sort(accused.begin(), accused.end(), [&](size_t a, size_t b) {
-    return run.operations[a].operation.called_ns < run.operations[b].operation.called_ns;
-  });
+  std::ranges::stable_sort(accused, {},
+                           [&](size_t i) { return run.operations[i].operation.called_ns; });
   const size_t earlier = accused.size() - decisive_operations(run).size();
   const size_t listed = std::min(earlier, accused_max - decisive_operations_max);
   const std::string list = "<ul class=\"accused\" aria-label=\"Violated operations\">\n";
@@ -175,7 +174,7 @@ Run bare(const Run& run, size_t events) {
   return complete(rest);
 }
 
-// The colours of both themes hold below `place`. SvgWriter is light.
+// The colours of both themes hold below `place`. Paper is light.
 std::string colours_of(const std::string& place) {
   const PageParts parts = page_parts();
   return fmt::format(

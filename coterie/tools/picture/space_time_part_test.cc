@@ -18,18 +18,7 @@ Run bare_run() {
   Run run;
   run.span = {0, 10 * test_ms};
   run.nodes = {{1, {}}, {2, {}}};
-  run.messages = {{1,
-                   1,
-                   2,
-                   test_ms,
-                   2 * test_ms,
-                   Message::Fate::delivered,
-                   false,
-                   false,
-                   "token",
-                   "token",
-                   {},
-                   8}};
+  run.messages = {{1, 1, 2, test_ms, 2 * test_ms, {}, false, false, "token", "token", {}, 8}};
   return run;
 }
 

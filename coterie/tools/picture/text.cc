@@ -168,8 +168,7 @@ class TextPicture {
                        message.text + fate + (message.copy ? " (again)" : ""), false});
     }
     add_node_lines(lines);
-    std::stable_sort(lines.begin(), lines.end(),
-                     [](const Line& a, const Line& b) { return a.at_ns < b.at_ns; });
+    std::ranges::stable_sort(lines, {}, &Line::at_ns);
     return lines;
   }
 
@@ -180,7 +179,8 @@ class TextPicture {
                        std::move(what), false});
     };
     for (const Mark& mark : run_.marks) {
-      if (mark.kind != Mark::Kind::logged) add(mark.node, mark.at_ns, word_of(mark) + mark.text);
+      const char* word = mark.kind == Mark::Kind::crashed ? "crashed: " : "";
+      if (mark.kind != Mark::Kind::logged) add(mark.node, mark.at_ns, word + mark.text);
     }
     for (const Condition& condition : run_.conditions) {
       if (condition.kind != Condition::Kind::paused) continue;
@@ -196,10 +196,6 @@ class TextPicture {
     for (const DiskWork& work : run_.disk) {
       if (work.fate == DiskWork::Fate::failed) add(work.node, work.ended_ns, "disk: " + work.text);
     }
-  }
-
-  static std::string word_of(const Mark& mark) {
-    return mark.kind == Mark::Kind::crashed ? "crashed: " : "";
   }
 
   // Those nearest to a call or return of a violated operation; without any, to the end of the
@@ -222,11 +218,9 @@ class TextPicture {
     std::vector<Line> lines = all_lines();
     const size_t all = lines.size();
     if (all > options_.events_max) {
-      std::stable_sort(lines.begin(), lines.end(),
-                       [&](const Line& a, const Line& b) { return distance(a) < distance(b); });
+      std::ranges::stable_sort(lines, {}, [&](const Line& line) { return distance(line); });
       lines.resize(options_.events_max);
-      std::stable_sort(lines.begin(), lines.end(),
-                       [](const Line& a, const Line& b) { return a.at_ns < b.at_ns; });
+      std::ranges::stable_sort(lines, {}, &Line::at_ns);
     }
     for (const Line& line : lines) {
       out_ += cut_to(fmt::format("{}{:>13}  {:<10} {}", line.accused ? "##" : "  ",

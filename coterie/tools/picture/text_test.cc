@@ -23,9 +23,7 @@ TEST(Text, OfAFailure) {
 }
 
 TEST(Text, OfTheWholeRun) {
-  TextOptions options;
-  options.window = Span{0, 1'000 * test_ms};
-  options.width = 72;
+  const TextOptions options{.window = Span{0, 1'000 * test_ms}, .width = 72};
   expect_golden("tests/golden/picture/whole.txt", text_picture(test_run(), options));
 }
 
@@ -43,11 +41,8 @@ TEST(Text, IsNeverWiderThanAskedFor) {
   run.verdict.why = std::string(300, 'y') + " " + std::string(300, 'z');
   run.nodes[0].name = std::string(100, 'n');
   run.operations[0].operation.calls[0].key = std::string(300, 'k');
-  for (size_t width : {40, 80, 200}) {
-    TextOptions options;
-    options.width = width;
-    EXPECT_LE(widest(text_picture(run, options)), width);
-  }
+  for (size_t width : {40, 80, 200})
+    EXPECT_LE(widest(text_picture(run, {.window = {}, .width = width})), width);
 }
 
 TEST(Text, LeavesOutALabelThatALaterOperationWouldGarble) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <iterator>
 #include <limits>
 #include <set>
@@ -119,9 +120,8 @@ void take_marks(PlotContent& content, const Plot& plot, Alphabet alphabet, LeftO
 // Where was measured? A line of theory between these places has no say in it.
 void look_at_places(PlotContent& content) {
   const auto measured = [](const Trace& trace) { return trace.signs || trace.bars; };
-  const bool any =
-      std::any_of(content.traces.begin(), content.traces.end(),
-                  [&](const Trace& trace) { return measured(trace) && !trace.points.empty(); });
+  const bool any = std::ranges::any_of(
+      content.traces, [&](const Trace& trace) { return measured(trace) && !trace.points.empty(); });
   std::set<double> places;
   content.x_whole = !content.x.time;
   content.y_whole = true;
@@ -138,53 +138,9 @@ void look_at_places(PlotContent& content) {
   }
 }
 
-}  // namespace
-
-PlotContent plot_content(const Plot& plot, Alphabet alphabet) {
-  PlotContent content;
-  content.title = readable(plot.title, title_bytes_max, alphabet);
-  content.x = readable_axis(plot.x, alphabet, content.notes);
-  content.y = readable_axis(plot.y, alphabet, content.notes);
-  content.on_places = !plot.x.names.empty();
-  LeftOut left_out;
-  for (const Curve& curve : plot.curves) {
-    if (content.traces.size() == traces_max) {
-      content.notes.push_back(counted(plot.curves.size() - traces_max, "curve") + " left out.");
-      break;
-    }
-    Trace trace;
-    trace.name = readable(curve.name, name_bytes_max, alphabet);
-    trace.role = curve.role;
-    take_points(content, curve, trace, left_out);
-    choose_form(trace, curve.shape, !plot.x.names.empty());
-    if (curve.shape == Curve::Shape::line || curve.shape == Curve::Shape::steps) {
-      content.on_places = false;
-    }
-    auto entry =
-        std::find_if(content.entries.begin(), content.entries.end(),
-                     [&](const Entry& one) { return !one.name.empty() && one.name == trace.name; });
-    if (entry == content.entries.end()) {
-      entry = content.entries.insert(entry, Entry{trace.name, Entry::Colour::series, 0, {}});
-    }
-    entry->traces.push_back(content.traces.size());
-    trace.entry = static_cast<size_t>(entry - content.entries.begin());
-    content.traces.push_back(std::move(trace));
-  }
-  choose_looks(content);
-  measure_ranges(content);
-  widen_for_bars(content);
-  take_marks(content, plot, alphabet, left_out);
-  left_out.tell(content.notes);
-  look_at_places(content);
-  return content;
-}
-
-namespace {
-
 bool rises(const std::vector<PlotPoint>& points) {
-  return std::adjacent_find(points.begin(), points.end(), [](const auto& a, const auto& b) {
-           return a.x >= b.x;
-         }) == points.end();
+  return std::ranges::adjacent_find(points, std::ranges::greater_equal{}, &PlotPoint::x) ==
+         points.end();
 }
 
 // Theory alone is drawn in ink, the course's version alone in its own colour; every other name
@@ -194,8 +150,8 @@ void choose_colours(PlotContent& content) {
   bool theory = false, course = false;
   for (Entry& entry : content.entries) {
     const auto all = [&](Curve::Role role) {
-      return std::all_of(entry.traces.begin(), entry.traces.end(),
-                         [&](size_t i) { return content.traces[i].role == role; });
+      return std::ranges::all_of(entry.traces,
+                                 [&](size_t i) { return content.traces[i].role == role; });
     };
     if (!theory && all(Curve::Role::theory)) {
       entry.colour = Entry::Colour::theory;
@@ -214,10 +170,10 @@ void mark_lines(PlotContent& content) {
   std::vector<Trace*> bare;
   for (Trace& trace : content.traces) {
     const Entry& entry = content.entries[trace.entry];
-    const bool known = entry.colour != Entry::Colour::series ||
-                       std::any_of(entry.traces.begin(), entry.traces.end(), [&](size_t i) {
-                         return content.traces[i].signs || content.traces[i].bars;
-                       });
+    const bool known =
+        entry.colour != Entry::Colour::series || std::ranges::any_of(entry.traces, [&](size_t i) {
+          return content.traces[i].signs || content.traces[i].bars;
+        });
     if (!known) bare.push_back(&trace);
   }
   for (Trace* trace : bare) trace->signs_along = bare.size() > 1;
@@ -234,9 +190,8 @@ void part_from_theory(PlotContent& content) {
   for (Trace& trace : content.traces) {
     if (trace.stroke != Trace::Stroke::thin) continue;
     const std::vector<size_t>& kin = content.entries[trace.entry].traces;
-    const bool line = std::any_of(kin.begin(), kin.end(), [&](size_t i) {
-      return content.traces[i].stroke == Trace::Stroke::full;
-    });
+    const bool line = std::ranges::any_of(
+        kin, [&](size_t i) { return content.traces[i].stroke == Trace::Stroke::full; });
     if (line || (theory && measured == 1)) trace.stroke = Trace::Stroke::none;
   }
 }
@@ -248,8 +203,8 @@ void explain_roles(PlotContent& content) {
   std::string with_theory;
   for (const Entry& entry : content.entries) {
     const auto has = [&](Curve::Role role) {
-      return std::any_of(entry.traces.begin(), entry.traces.end(),
-                         [&](size_t i) { return content.traces[i].role == role; });
+      return std::ranges::any_of(entry.traces,
+                                 [&](size_t i) { return content.traces[i].role == role; });
     };
     if (has(Curve::Role::theory)) with_theory += (with_theory.empty() ? "" : " and ") + entry.name;
     if (!has(Curve::Role::measured)) continue;
@@ -258,10 +213,9 @@ void explain_roles(PlotContent& content) {
   }
   if (!theory && !course) return;
   // Measurements without a theory of their own have a line too, which only joins them.
-  const bool joined =
-      std::any_of(content.traces.begin(), content.traces.end(), [](const Trace& one) {
-        return one.role == Curve::Role::measured && one.stroke != Trace::Stroke::none;
-      });
+  const bool joined = std::ranges::any_of(content.traces, [](const Trace& one) {
+    return one.role == Curve::Role::measured && one.stroke != Trace::Stroke::none;
+  });
   std::string note = "Marks are measured";
   if (theory) note += joined ? "; lines are theory only for " + with_theory : ", lines are theory";
   if (course)
@@ -269,8 +223,9 @@ void explain_roles(PlotContent& content) {
   content.notes.push_back(note + ".");
 }
 
-}  // namespace
-
+// Sign, stroke or bars of one curve. Its role says how it looks, the same on every page: marks for
+// what was measured, a line for theory, a dashed one for the course's version. `names`: x has names
+// instead of numbers.
 void choose_form(Trace& trace, Curve::Shape shape, bool names) {
   using Role = Curve::Role;
   using Shape = Curve::Shape;
@@ -302,11 +257,48 @@ void choose_form(Trace& trace, Curve::Shape shape, bool names) {
   }
 }
 
-void choose_looks(PlotContent& content) {
+}  // namespace
+
+PlotContent plot_content(const Plot& plot, Alphabet alphabet) {
+  PlotContent content;
+  content.title = readable(plot.title, title_bytes_max, alphabet);
+  content.x = readable_axis(plot.x, alphabet, content.notes);
+  content.y = readable_axis(plot.y, alphabet, content.notes);
+  content.on_places = !plot.x.names.empty();
+  LeftOut left_out;
+  for (const Curve& curve : plot.curves) {
+    if (content.traces.size() == traces_max) {
+      content.notes.push_back(counted(plot.curves.size() - traces_max, "curve") + " left out.");
+      break;
+    }
+    Trace trace;
+    trace.name = readable(curve.name, name_bytes_max, alphabet);
+    trace.role = curve.role;
+    take_points(content, curve, trace, left_out);
+    choose_form(trace, curve.shape, !plot.x.names.empty());
+    if (curve.shape == Curve::Shape::line || curve.shape == Curve::Shape::steps) {
+      content.on_places = false;
+    }
+    auto entry = std::ranges::find_if(content.entries, [&](const Entry& one) {
+      return !one.name.empty() && one.name == trace.name;
+    });
+    if (entry == content.entries.end()) {
+      entry = content.entries.insert(entry, Entry{trace.name, Entry::Colour::series, 0, {}});
+    }
+    entry->traces.push_back(content.traces.size());
+    trace.entry = static_cast<size_t>(entry - content.entries.begin());
+    content.traces.push_back(std::move(trace));
+  }
   choose_colours(content);
   mark_lines(content);
   part_from_theory(content);
   explain_roles(content);
+  measure_ranges(content);
+  widen_for_bars(content);
+  take_marks(content, plot, alphabet, left_out);
+  left_out.tell(content.notes);
+  look_at_places(content);
+  return content;
 }
 
 std::string counted(size_t count, std::string_view what) {
@@ -345,8 +337,7 @@ std::string point_text(const PlotContent& content, const Trace& trace, const Plo
 }
 
 bool has_bars(const PlotContent& content) {
-  return std::any_of(content.traces.begin(), content.traces.end(),
-                     [](const Trace& trace) { return trace.bars; });
+  return std::ranges::any_of(content.traces, [](const Trace& trace) { return trace.bars; });
 }
 
 size_t place_of(const PlotPoint& point) { return static_cast<size_t>(std::floor(point.x + 0.5)); }

@@ -60,16 +60,6 @@ struct PlotContent {
 
 PlotContent plot_content(const Plot& plot, Alphabet alphabet);
 
-// How does each curve look? Its role says so, the same on every page: marks for what was measured,
-// a line for theory, a dashed one for the course's version.
-
-// Sign, stroke or bars of one curve. `names`: x has names instead of numbers.
-void choose_form(Trace& trace, Curve::Shape shape, bool names);
-
-// What depends on the others: colours, and what tells lines apart. A note is added where one name
-// stands for different roles.
-void choose_looks(PlotContent& content);
-
 // What a plot says in words: of its axes, its points, and what it leaves out.
 
 // "replicas", "latency, ms"

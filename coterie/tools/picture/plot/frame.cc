@@ -25,11 +25,11 @@ double fits(double middle, double text_width, double width) {
 }
 
 Scale height_scale(const PlotContent& content, double room) {
-  ScaleWish wish;
-  wish.ticks_most = static_cast<size_t>(std::clamp(room / height_of_tick_px, 5.0, 7.0));
-  wish.to_ticks = true;
-  wish.whole = content.y_whole;
-  wish.from_zero = has_bars(content);
+  const auto ticks = static_cast<size_t>(std::clamp(room / height_of_tick_px, 5.0, 7.0));
+  const ScaleWish wish{.ticks_most = ticks,
+                       .to_ticks = true,
+                       .from_zero = has_bars(content),
+                       .whole = content.y_whole};
   Scale scale = make_scale(content.y, content.y_range, wish);
   if (!content.y.names.empty()) thin_names(scale, room, line_px);
   return scale;
@@ -84,10 +84,7 @@ Frame frame_of(const PlotContent& content, double top, double bottom, double wid
   frame.numbers.before = frame.area.left + inset_px;
   frame.numbers.after = width - frame.area.right + inset_px;
   frame.numbers.length = width - frame.numbers.before - frame.numbers.after;
-  ScaleWish wish;
-  wish.ticks_most = 9;
-  wish.whole = content.x_whole;
-  wish.places = content.x_places;
+  const ScaleWish wish{.ticks_most = 9, .whole = content.x_whole, .places = content.x_places};
   frame.x = fitting_scale(content.x, content.x_range, wish, frame.numbers);
   const bool titled = !axis_title(content.y, frame.y).empty();
   frame.area.top = top + (titled ? line_px : 0);
@@ -147,14 +144,8 @@ std::vector<std::string> title_lines(const std::string& title, double width, siz
 }  // namespace
 
 std::string look_of(const Entry& entry) {
-  switch (entry.colour) {
-    case Entry::Colour::theory:
-      return "p-theory";
-    case Entry::Colour::course:
-      return "p-course";
-    case Entry::Colour::series:
-      break;
-  }
+  if (entry.colour == Entry::Colour::theory) return "p-theory";
+  if (entry.colour == Entry::Colour::course) return "p-course";
   return fmt::format("p-s{}", entry.series % series_colours);
 }
 
@@ -163,15 +154,8 @@ std::string_view line_look(Curve::Role role) {
 }
 
 std::string_view bar_look(Curve::Role role) {
-  switch (role) {
-    case Curve::Role::theory:
-      return "p-bar p-hollow";
-    case Curve::Role::course:
-      return "p-bar p-hollow p-dashed";
-    case Curve::Role::measured:
-    case Curve::Role::other:
-      break;
-  }
+  if (role == Curve::Role::theory) return "p-bar p-hollow";
+  if (role == Curve::Role::course) return "p-bar p-hollow p-dashed";
   return "p-bar";
 }
 
@@ -186,7 +170,9 @@ double draw_title(SvgWriter& svg, const std::string& title, double width, double
   return top;
 }
 
-void draw_key(SvgWriter& svg, const PlotContent& content, const Entry& entry, double x, double y) {
+// The line, sign or patch by which an entry is known, around a middle.
+static void draw_key(SvgWriter& svg, const PlotContent& content, const Entry& entry, double x,
+                     double y) {
   bool sign = false;
   for (const size_t i : entry.traces) {
     const Trace& trace = content.traces[i];

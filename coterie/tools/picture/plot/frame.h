@@ -47,7 +47,4 @@ double draw_title(SvgWriter& svg, const std::string& title, double width, double
 double draw_legend(SvgWriter& svg, const PlotContent& content, double width, double top);
 double draw_notes(SvgWriter& svg, const std::vector<std::string>& notes, double width, double top);
 
-// The line, sign or patch by which an entry is known, around a middle.
-void draw_key(SvgWriter& svg, const PlotContent& content, const Entry& entry, double x, double y);
-
 }  // namespace coterie::picture

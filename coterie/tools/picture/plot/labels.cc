@@ -109,8 +109,7 @@ std::vector<EndLabel> end_labels(const PlotContent& content, const Frame& frame,
     }
     labels.push_back({i, label_lines(entry.name, width), end, 0});
   }
-  std::stable_sort(labels.begin(), labels.end(),
-                   [](const EndLabel& a, const EndLabel& b) { return a.end.y < b.end.y; });
+  std::ranges::stable_sort(labels, {}, [](const EndLabel& label) { return label.end.y; });
   if (series_end_together(content, labels)) return {};
   std::vector<Label> wanted;
   wanted.reserve(labels.size());

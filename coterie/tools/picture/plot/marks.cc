@@ -341,9 +341,7 @@ void RowsPen::lay_out() {
   numbers_.before = lay_out_names() + inset_px;
   numbers_.after = values + column_gap_px + inset_px;
   numbers_.length = width_ - numbers_.before - numbers_.after;
-  ScaleWish wish;
-  wish.whole = content_.y_whole;
-  wish.from_zero = has_bars(content_);
+  const ScaleWish wish{.from_zero = has_bars(content_), .whole = content_.y_whole};
   scale_ = fitting_scale(content_.y, content_.y_range, wish, numbers_);
 }
 

@@ -20,8 +20,7 @@ RC_GTEST_PROP(Spread, LabelsStayInOrderAndApart, (uint64_t seed)) {
   Random random(seed);
   std::vector<Label> labels(random.between(1, 12));
   for (Label& label : labels) label = {random.unit() * 200, 10 + random.unit() * 10};
-  std::sort(labels.begin(), labels.end(),
-            [](const Label& a, const Label& b) { return a.wanted < b.wanted; });
+  std::ranges::sort(labels, {}, &Label::wanted);
   const std::vector<double> middles = spread(labels, 0, 250);
   RC_ASSERT(middles.size() == labels.size());
   double end = 0;

@@ -38,7 +38,7 @@ struct ScaleWish {
   bool from_zero = false;           // bars say how much by their length
   bool whole = false;               // counts: nothing is between 2 and 3 replicas
   // The values that the data has, rising. Where they are few and round they are the ticks.
-  std::vector<double> places;
+  std::vector<double> places = {};
   Alphabet alphabet = Alphabet::unicode;
 };
 

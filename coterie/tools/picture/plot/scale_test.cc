@@ -22,10 +22,7 @@ std::vector<std::string> texts(const Scale& scale) {
 }
 
 Axis axis_in(std::string unit, bool logarithmic = false) {
-  Axis axis;
-  axis.unit = std::move(unit);
-  axis.logarithmic = logarithmic;
-  return axis;
+  return {"", std::move(unit), logarithmic};
 }
 
 Range random_range(Random& random, bool positive) {
@@ -52,8 +49,7 @@ void expect_good_ticks(const Scale& scale) {
 
 RC_GTEST_PROP(Scale, HasThreeToNineRoundTicks, (uint64_t seed)) {
   Random random(seed);
-  ScaleWish wish;
-  wish.to_ticks = random.chance(0.5);
+  const ScaleWish wish{.to_ticks = random.chance(0.5)};
   const Scale scale = make_scale({}, random_range(random, false), wish);
   expect_good_ticks(scale);
   const double step = scale.ticks[1].at - scale.ticks[0].at;
@@ -67,8 +63,7 @@ RC_GTEST_PROP(Scale, HasThreeToNineRoundTicks, (uint64_t seed)) {
 
 RC_GTEST_PROP(Scale, HasThreeToNineTicksWhenLogarithmic, (uint64_t seed)) {
   Random random(seed);
-  ScaleWish wish;
-  wish.to_ticks = random.chance(0.5);
+  const ScaleWish wish{.to_ticks = random.chance(0.5)};
   Range range = random_range(random, true);
   range.high *= portable_pow(10, 12 * random.unit());
   expect_good_ticks(make_scale(axis_in(random.chance(0.5) ? "us" : "", true), range, wish));
@@ -132,8 +127,7 @@ TEST(Scale, DecadesOrNumbersBetweenThem) {
 }
 
 TEST(Scale, TicksAreThePlacesOfTheDataWhereTheyAreFew) {
-  ScaleWish wish;
-  wish.places = {1, 2, 4, 8, 16};
+  ScaleWish wish{.places = {1, 2, 4, 8, 16}};
   EXPECT_THAT(texts(make_scale(axis_in("", true), {1, 16}, wish)),
               ElementsAre("1", "2", "4", "8", "16"));
   EXPECT_EQ(texts(make_scale(axis_in("", true), {1, 10'000}, wish)).size(), 5u);  // to one side
@@ -142,9 +136,7 @@ TEST(Scale, TicksAreThePlacesOfTheDataWhereTheyAreFew) {
 }
 
 TEST(Scale, NothingIsBetweenTwoAndThreeReplicas) {
-  ScaleWish wish;
-  wish.whole = true;
-  EXPECT_THAT(texts(make_scale({}, {1, 3}, wish)), ElementsAre("1", "2", "3"));
+  EXPECT_THAT(texts(make_scale({}, {1, 3}, {.whole = true})), ElementsAre("1", "2", "3"));
 }
 
 TEST(Scale, DurationsHaveTheirReadableUnit) {
@@ -163,11 +155,8 @@ TEST(Scale, DurationsHaveTheirReadableUnit) {
 }
 
 TEST(Scale, EndsThatTheAxisNamesAreKept) {
-  Axis axis;
-  axis.low = 3;
-  axis.high = 11;
-  ScaleWish wish;
-  wish.to_ticks = wish.from_zero = true;
+  Axis axis{.label = "", .low = 3, .high = 11};
+  const ScaleWish wish{.to_ticks = true, .from_zero = true};
   const Scale scale = make_scale(axis, {0, 20}, wish);
   EXPECT_EQ(scale.low, 3);
   EXPECT_EQ(scale.high, 11);
@@ -180,9 +169,7 @@ TEST(Scale, OfNothingAndOfOneValue) {
   EXPECT_EQ(make_scale(axis_in("", true), {}).low, 1);
   for (const double value : {0.0, 5.0, -3e-20, 1e50, 99.999}) {
     for (const bool to_ticks : {false, true}) {
-      ScaleWish wish;
-      wish.to_ticks = to_ticks;
-      const Scale scale = make_scale({}, {value, value}, wish);
+      const Scale scale = make_scale({}, {value, value}, {.to_ticks = to_ticks});
       EXPECT_TRUE(scale.holds(value)) << value;
       EXPECT_GE(scale.ticks.size(), 3u) << value;
     }

@@ -2,6 +2,8 @@
 // ground, so that it can be that of its name too, and differs from its neighbours for readers who
 // do not see red, green or blue. Classes begin with p-, so that a page's own rules do not meet
 // them.
+#include <fmt/format.h>
+
 #include "coterie/tools/picture/plot/svg.h"
 
 namespace coterie::picture {
@@ -62,24 +64,14 @@ constexpr std::string_view rules = R"(
 }
 )";
 
-// SvgWriter is light.
-std::string whole_style() {
-  std::string style = ".plot{";
-  style += light;
-  style +=
-      "}\n@media screen{\n@media (prefers-color-scheme: dark){:root:not([data-theme=light]) .plot{";
-  style += dark;
-  style += "}}\n:root[data-theme=dark] .plot{";
-  style += dark;
-  style += "}}";
-  style += rules;
-  return style;
-}
-
 }  // namespace
 
 std::string_view plot_style() {
-  static const std::string style = whole_style();
+  // Paper is light.
+  static const std::string style = fmt::format(
+      ".plot{{{0}}}\n@media screen{{\n@media (prefers-color-scheme: dark){{"
+      ":root:not([data-theme=light]) .plot{{{1}}}}}\n:root[data-theme=dark] .plot{{{1}}}}}{2}",
+      light, dark, rules);
   return style;
 }
 

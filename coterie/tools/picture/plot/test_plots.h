@@ -20,8 +20,8 @@ struct TestPlot {
 inline Plot replicas_plot() {
   Plot plot;
   plot.title = "Four replicas are worse than three: a majority of four may lose only one";
-  plot.x = {"replicas", "", false, {}, {}, {}, false};
-  plot.y = {"availability", "%", false, 98, {}, {}, false};
+  plot.x = {"replicas"};
+  plot.y = {"availability", "%", false, 98};
   plot.curves = {{"measured",
                   Curve::Role::measured,
                   {{1, 99.02, 0.03},
@@ -30,22 +30,19 @@ inline Plot replicas_plot() {
                    {4, 99.942, 0.007},
                    {5, 99.9991, 0.001},
                    {6, 99.9982, 0.001},
-                   {7, 99.99997, 0.0001}},
-                  Curve::Shape::usual},
+                   {7, 99.99997, 0.0001}}},
                  {"theory",
                   Curve::Role::theory,
-                  {{1, 99, 0},
-                   {2, 98.01, 0},
-                   {3, 99.9702, 0},
-                   {4, 99.9408, 0},
-                   {5, 99.9990, 0},
-                   {6, 99.9980, 0},
-                   {7, 99.99997, 0}},
-                  Curve::Shape::usual},
+                  {{1, 99},
+                   {2, 98.01},
+                   {3, 99.9702},
+                   {4, 99.9408},
+                   {5, 99.9990},
+                   {6, 99.9980},
+                   {7, 99.99997}}},
                  {"the course: any replica will do",
                   Curve::Role::course,
-                  {{1, 99, 0}, {2, 99.99, 0}, {3, 99.9999, 0}, {7, 100, 0}},
-                  Curve::Shape::usual}};
+                  {{1, 99}, {2, 99.99}, {3, 99.9999}, {7, 100}}}};
   plot.marks = {{99.9, "promised: 99.9 %", true}};
   return plot;
 }
@@ -54,11 +51,11 @@ inline Plot replicas_plot() {
 inline Plot detector_plot() {
   Plot plot;
   plot.title = "A tenth of a second more patience, and mistakes become sixty times as rare";
-  plot.x = {"timeout", "ms", true, {}, {}, {}, false};
-  plot.y = {"time between mistakes", "s", true, {}, {}, {}, false};
-  Curve measured{"fixed timeout", Curve::Role::measured, {}, Curve::Shape::usual};
-  Curve theory{"fixed timeout", Curve::Role::theory, {}, Curve::Shape::usual};
-  Curve phi{"phi accrual", Curve::Role::measured, {}, Curve::Shape::usual};
+  plot.x = {"timeout", "ms", true};
+  plot.y = {"time between mistakes", "s", true};
+  Curve measured{"fixed timeout", Curve::Role::measured};
+  Curve theory{"fixed timeout", Curve::Role::theory};
+  Curve phi{"phi accrual", Curve::Role::measured};
   for (int i = 0; i <= 12; ++i) {
     const double timeout = 20 * portable_pow(10, i / 6.0);
     const double apart = 0.8 * portable_pow(timeout / 20, 2.4);
@@ -75,15 +72,13 @@ inline Plot bars_plot() {
   plot.title = "A far fifth replica costs nothing; a far leader costs every write";
   plot.x.names = {"leader in Frankfurt, all replicas in Europe", "a fifth replica in Sydney",
                   "leader in Sydney", "synchronous to all", "asynchronous"};
-  plot.y = {"latency of a write", "ms", false, {}, {}, {}, false};
-  plot.curves = {{"median",
-                  Curve::Role::measured,
-                  {{0, 14.2, 0.2}, {1, 14.4, 0.2}, {2, 281.7, 1.9}, {3, 284.1, 9}, {4, 0.4, 0.01}},
-                  Curve::Shape::bars},
-                 {"theory",
-                  Curve::Role::theory,
-                  {{0, 14.1, 0}, {1, 14.1, 0}, {2, 280, 0}, {3, 302, 0}, {4, 0.4, 0}},
-                  Curve::Shape::usual}};
+  plot.y = {"latency of a write", "ms"};
+  plot.curves = {
+      {"median",
+       Curve::Role::measured,
+       {{0, 14.2, 0.2}, {1, 14.4, 0.2}, {2, 281.7, 1.9}, {3, 284.1, 9}, {4, 0.4, 0.01}},
+       Curve::Shape::bars},
+      {"theory", Curve::Role::theory, {{0, 14.1}, {1, 14.1}, {2, 280}, {3, 302}, {4, 0.4}}}};
   return plot;
 }
 
@@ -91,7 +86,7 @@ inline Plot two_bars_plot() {
   Plot plot;
   plot.title = "With one copy a fifth of the data is gone, with three hardly any";
   plot.x.names = {"1 copy", "3 copies", "5 copies"};
-  plot.y = {"readable", "%", false, {}, {}, {}, false};
+  plot.y = {"readable", "%"};
   plot.curves = {{"any copy",
                   Curve::Role::measured,
                   {{0, 80.1, 0.4}, {1, 99.21, 0.09}, {2, 99.97, 0.02}},
@@ -100,10 +95,7 @@ inline Plot two_bars_plot() {
                   Curve::Role::measured,
                   {{0, 80.1, 0.4}, {1, 89.5, 0.3}, {2, 94.3, 0.2}},
                   Curve::Shape::bars},
-                 {"the course",
-                  Curve::Role::course,
-                  {{0, 100, 0}, {1, 100, 0}, {2, 100, 0}},
-                  Curve::Shape::usual}};
+                 {"the course", Curve::Role::course, {{0, 100}, {1, 100}, {2, 100}}}};
   return plot;
 }
 
@@ -112,10 +104,10 @@ inline Plot terms_plot() {
   Plot plot;
   plot.title = "Nobody leads for 1.2 s after the leader has died";
   plot.x = {"time", "s", false, 0, 10, {}, true};
-  plot.y = {"replicas that follow a leader", "", false, 0, {}, {}, false};
+  plot.y = {"replicas that follow a leader", "", false, 0};
   plot.curves = {{"of five",
                   Curve::Role::measured,
-                  {{0, 0, 0}, {0.31, 5, 0}, {4.02, 0, 0}, {5.23, 3, 0}, {5.3, 4, 0}, {7.5, 5, 0}},
+                  {{0, 0}, {0.31, 5}, {4.02, 0}, {5.23, 3}, {5.3, 4}, {7.5, 5}},
                   Curve::Shape::steps}};
   plot.marks = {{4.02, "the leader crashes", false},
                 {5.23, "a new one is elected", false},
@@ -126,13 +118,12 @@ inline Plot terms_plot() {
 inline Plot many_curves_plot() {
   Plot plot;
   plot.title = "Every policy has its load";
-  plot.x = {"load", "%", false, {}, {}, {}, false};
-  plot.y = {"mean time in the system", "ms", false, 0, 12, {}, false};
+  plot.x = {"load", "%"};
+  plot.y = {"mean time in the system", "ms", false, 0, 12};
   const char* names[] = {"random",    "round robin",     "two choices", "least loaded",
                          "join idle", "consistent hash", "power of 3"};
   for (int i = 0; i < 7; ++i) {
-    Curve curve{
-        names[i], i == 0 ? Curve::Role::theory : Curve::Role::other, {}, Curve::Shape::usual};
+    Curve curve{names[i], i == 0 ? Curve::Role::theory : Curve::Role::other};
     for (int load = 10; load <= 90; load += 10) {
       curve.points.push_back({double(load), 1 + load / (100.0 - load) * (7 - i) / 7.0, 0});
     }
@@ -144,12 +135,10 @@ inline Plot many_curves_plot() {
 inline Plot tiny_plot() {
   Plot plot;
   plot.title = "Losing data takes two disks in the same hour";
-  plot.x = {"copies", "", false, {}, {}, {}, false};
-  plot.y = {"probability of loss in a year", "", false, {}, {}, {}, false};
-  plot.curves = {{"",
-                  Curve::Role::measured,
-                  {{2, 8.1e-9, 4e-10}, {3, 2.2e-9, 2e-10}, {4, 1e-9, 1e-10}},
-                  Curve::Shape::usual}};
+  plot.x = {"copies"};
+  plot.y = {"probability of loss in a year"};
+  plot.curves = {
+      {"", Curve::Role::measured, {{2, 8.1e-9, 4e-10}, {3, 2.2e-9, 2e-10}, {4, 1e-9, 1e-10}}}};
   return plot;
 }
 
@@ -158,19 +147,15 @@ inline Plot dense_plot() {
   Plot plot;
   plot.title = "Repair keeps four nines, and nobody notices";
   plot.x = {"time", "s", false, {}, {}, {}, true};
-  plot.y = {"availability", "%", false, {}, {}, {}, false};
+  plot.y = {"availability", "%"};
   Random random(4);
-  Curve curve{"measured", Curve::Role::measured, {}, Curve::Shape::usual};
+  Curve curve{"measured", Curve::Role::measured};
   double value = 99.9990;
   for (int i = 0; i < 5000; ++i) {
     value += (99.9990 - value) * 0.01 + (random.unit() - 0.5) * 0.00004;
     curve.points.push_back({i * 1.5, value, 0.00005});
   }
-  plot.curves = {curve,
-                 {"promised",
-                  Curve::Role::theory,
-                  {{0, 99.999, 0}, {7498.5, 99.999, 0}},
-                  Curve::Shape::usual}};
+  plot.curves = {curve, {"promised", Curve::Role::theory, {{0, 99.999}, {7498.5, 99.999}}}};
   return plot;
 }
 
@@ -178,10 +163,10 @@ inline Plot dense_plot() {
 inline Plot histogram_plot() {
   Plot plot;
   plot.title = "Most elections are over in the first round";
-  plot.x = {"rounds", "", false, {}, {}, {}, false};
-  plot.y = {"elections", "%", false, {}, {}, {}, false};
+  plot.x = {"rounds"};
+  plot.y = {"elections", "%"};
   Curve bars{"measured", Curve::Role::measured, {}, Curve::Shape::bars};
-  Curve theory{"theory: geometric", Curve::Role::theory, {}, Curve::Shape::usual};
+  Curve theory{"theory: geometric", Curve::Role::theory};
   double share = 65.6;
   for (int i = 1; i <= 8; ++i) {
     bars.points.push_back({double(i), share * (1 + 0.02 * (i % 3)), 2.0 / i});
@@ -198,14 +183,9 @@ inline Plot states_plot() {
   plot.title = "Two candidates split the votes, and both try again";
   plot.x = {"time", "s", false, 0, 0.9, {}, true};
   plot.y.names = {"follower", "candidate", "leader"};
-  plot.curves = {{"node 1",
-                  Curve::Role::measured,
-                  {{0, 0, 0}, {0.160, 1, 0}, {0.480, 2, 0}},
-                  Curve::Shape::steps},
-                 {"node 2",
-                  Curve::Role::measured,
-                  {{0, 0, 0}, {0.163, 1, 0}, {0.490, 0, 0}},
-                  Curve::Shape::steps}};
+  plot.curves = {
+      {"node 1", Curve::Role::measured, {{0, 0}, {0.160, 1}, {0.480, 2}}, Curve::Shape::steps},
+      {"node 2", Curve::Role::measured, {{0, 0}, {0.163, 1}, {0.490, 0}}, Curve::Shape::steps}};
   return plot;
 }
 
@@ -215,24 +195,16 @@ inline Plot hostile_plot() {
   constexpr double infinity = std::numeric_limits<double>::infinity();
   Plot plot;
   plot.title = "</svg><script>document.title='broken'</script>&amp; \x1b[31m\xff \"quoted\" 'too'";
-  plot.x = {"<b>x</b>", "<i>", false, {}, {}, {}, false};
-  plot.y = {
+  plot.x = {"<b>x</b>", "<i>"};
+  plot.y.label =
       "a label that is so long that it cannot stand in one line, whatever the width of the "
-      "picture may be",
-      "\"",
-      true,
-      {},
-      {},
-      {},
-      false};
+      "picture may be";
+  plot.y.unit = "\"";
+  plot.y.logarithmic = true;
   plot.curves = {{"<img src=x onerror=alert(1)>",
                   Curve::Role::measured,
-                  {{1, 1, nan}, {2, nan, 0}, {nan, 3, 0}, {4, infinity, 0}, {5, -1, 0}, {6, 7, 1}},
-                  Curve::Shape::usual},
-                 {"<img src=y onerror=alert(2)>",
-                  Curve::Role::other,
-                  {{1, 3, 0}, {6, 2, 0}},
-                  Curve::Shape::usual}};
+                  {{1, 1, nan}, {2, nan}, {nan, 3}, {4, infinity}, {5, -1}, {6, 7, 1}}},
+                 {"<img src=y onerror=alert(2)>", Curve::Role::other, {{1, 3}, {6, 2}}}};
   plot.marks = {{3, "</text><a href='javascript:0'>", false}, {nan, "nowhere", false}};
   return plot;
 }

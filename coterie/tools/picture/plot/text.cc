@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 #include <vector>
 
 #include "coterie/base/assert.h"
@@ -118,14 +119,8 @@ char terminal_sign(const PlotContent& content, const Entry& entry) {
 
 // Across the bars: what theory or the course says there.
 char prediction_sign(const Entry& entry) {
-  switch (entry.colour) {
-    case Entry::Colour::theory:
-      return '|';
-    case Entry::Colour::course:
-      return ':';
-    case Entry::Colour::series:
-      break;
-  }
+  if (entry.colour == Entry::Colour::theory) return '|';
+  if (entry.colour == Entry::Colour::course) return ':';
   return '!';
 }
 
@@ -155,13 +150,12 @@ class TextPlot {
 
 TextPlot::TextPlot(const PlotContent& content, size_t width, std::vector<std::string>& notes)
     : content_(content), notes_(notes) {
-  ScaleWish wish;
-  wish.alphabet = Alphabet::ascii;
-  wish.ticks_most = 6;
-  wish.to_ticks = true;
-  wish.whole = content.y_whole;
-  wish.from_zero = has_bars(content);
-  y_ = make_scale(content.y, content.y_range, wish);
+  const ScaleWish height{.ticks_most = 6,
+                         .to_ticks = true,
+                         .from_zero = has_bars(content),
+                         .whole = content.y_whole,
+                         .alphabet = Alphabet::ascii};
+  y_ = make_scale(content.y, content.y_range, height);
   for (Tick& tick : y_.ticks) {
     if (!content.y.names.empty()) {
       const double room = static_cast<double>(width) * names_share_max;
@@ -174,11 +168,10 @@ TextPlot::TextPlot(const PlotContent& content, size_t width, std::vector<std::st
   // Numbers at equal distances need a whole number of lines between them.
   const size_t gaps = std::max<size_t>(y_.ticks.size(), 2) - 1;
   lines_ = std::max<size_t>(lines_usual / gaps, 1) * gaps + 1;
-  wish = {};
-  wish.alphabet = Alphabet::ascii;
-  wish.ticks_most = 9;
-  wish.whole = content.x_whole;
-  wish.places = content.x_places;
+  const ScaleWish wish{.ticks_most = 9,
+                       .whole = content.x_whole,
+                       .places = content.x_places,
+                       .alphabet = Alphabet::ascii};
   numbers_ = {static_cast<double>(columns_ - 3), static_cast<double>(left_ + 1), 2, number_gap,
               terminal_lettering};
   x_ = fitting_scale(content.x, content.x_range, wish, numbers_);
@@ -344,11 +337,6 @@ std::vector<std::string> TextPlot::draw() {
   return lines;
 }
 
-std::vector<std::string> text_curves(const PlotContent& content, size_t width,
-                                     std::vector<std::string>& notes) {
-  return TextPlot(content, width, notes).draw();
-}
-
 // Shares of the width. What is left is for the bars, a third at least.
 constexpr double row_names_share_max = 0.35, row_numbers_share_max = 0.3;
 constexpr size_t name_lines_max = 3;
@@ -388,9 +376,7 @@ RowText::RowText(const PlotContent& content, size_t width)
   }
   numbers_ = std::min(numbers_, share_of(width, row_numbers_share_max));
   columns_ = width - names_ - numbers_ - 3;
-  ScaleWish wish;
-  wish.alphabet = Alphabet::ascii;
-  wish.from_zero = has_bars(content);
+  const ScaleWish wish{.from_zero = has_bars(content), .alphabet = Alphabet::ascii};
   scale_ = make_scale(content.y, content.y_range, wish);
 }
 
@@ -491,10 +477,8 @@ void add_legend(std::vector<std::string>& lines, const PlotContent& content, siz
     if (entry.name.empty()) continue;
     const std::string text = shortened(key_of(content, entry) + " " + entry.name,
                                        static_cast<double>(width), terminal_lettering);
-    if (!line.empty() && line.size() + entry_gap + text.size() > width) {
-      lines.push_back(std::move(line));
-      line.clear();
-    }
+    if (!line.empty() && line.size() + entry_gap + text.size() > width)
+      lines.push_back(std::exchange(line, {}));
     line += (line.empty() ? "" : std::string(entry_gap, ' ')) + text;
   }
   if (!line.empty()) lines.push_back(line);
@@ -509,7 +493,7 @@ std::string plot_text(const Plot& plot, size_t width) {
   std::vector<std::string> lines, notes = content.notes;
   add(lines, content.title, width, title_lines_max);
   const std::vector<std::string> body =
-      content.on_places ? text_rows(content, width, notes) : text_curves(content, width, notes);
+      content.on_places ? text_rows(content, width, notes) : TextPlot(content, width, notes).draw();
   lines.insert(lines.end(), body.begin(), body.end());
   add_legend(lines, content, width);
   std::string told;

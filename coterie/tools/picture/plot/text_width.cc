@@ -61,10 +61,8 @@ bool parts_unit(std::string_view text, size_t space) {
 // Where to break a text of which `most` bytes fit: at a space, but not between a number and its
 // unit.
 size_t line_end(std::string_view text, size_t most) {
-  if (most == text.size() || text[most] == ' ') {
-    if (most == text.size() || !parts_unit(text, most)) return most;
-  }
-  for (size_t space = most; space-- > 1;) {
+  if (most == text.size()) return most;
+  for (size_t space = most; space > 0; --space) {
     if (text[space] == ' ' && !parts_unit(text, space)) return space;
   }
   return most;
