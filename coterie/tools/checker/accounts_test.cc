@@ -140,9 +140,7 @@ void compare(std::vector<std::string> names, Model model, int64_t ttl, uint64_t 
   Random random(1985);
   Share share;
   for (size_t i = 0; i < histories; ++i) {
-    RandomHistoryOptions options;
-    options.names = names;
-    options.ttl = ttl;
+    RandomHistoryOptions options{.names = names, .ttl = ttl};
     options.values = random.chance(0.2) ? 3 : values;
     options.operations = static_cast<size_t>(random.between(2, 12));
     options.clients = static_cast<uint32_t>(random.between(1, 5));
@@ -152,8 +150,7 @@ void compare(std::vector<std::string> names, Model model, int64_t ttl, uint64_t 
     const int64_t changes = random.chance(0.3) ? 0 : random.between(1, 16);
     for (int64_t c = 0; c < changes; ++c) maker.change(history);
     history = in_ns(std::move(history));
-    Bounds bounds;
-    bounds.slack = {0, random.between(0, 3) * unit_ns, true};
+    const Bounds bounds{.slack = {0, random.between(0, 3) * unit_ns, true}};
     const bool right = is_right(history, bounds);
     ASSERT_TRUE(right || changes > 0) << text_of(history);
     const CheckResult checked = check_history(history, model, bounds);
@@ -169,18 +166,15 @@ TEST(Accounts, BooksOfAQueueArePlainBooks) {
           [](const History& history, const Bounds&) { return PlainBooks(history).right(); });
 }
 
-TEST(Accounts, MutualExclusionIsThatOfEveryPair) {
-  compare({"acquire", "acquire", "release"}, Model::mutex, 20, 3,
-          [](const History& history, const Bounds& bounds) {
-            return PlainMutex(history, bounds.slack).right();
-          });
+bool is_mutex_right(const History& history, const Bounds& bounds) {
+  return PlainMutex(history, bounds.slack).right();
 }
 
-TEST(Accounts, FencingIsThatOfEveryPair) {
-  compare({"use"}, Model::mutex, 0, 4, [](const History& history, const Bounds& bounds) {
-    return PlainMutex(history, bounds.slack).right();
-  });
+TEST(Accounts, MutualExclusionIsThatOfEveryPair) {
+  compare({"acquire", "acquire", "release"}, Model::mutex, 20, 3, is_mutex_right);
 }
+
+TEST(Accounts, FencingIsThatOfEveryPair) { compare({"use"}, Model::mutex, 0, 4, is_mutex_right); }
 
 // Every order of the messages that were published, with the times at which they can have been.
 class PlainChannel {
@@ -192,9 +186,7 @@ class PlainChannel {
     for (const Operation& one : history) {
       if (ok(one, "received")) lanes_.push_back(&one);
     }
-    std::stable_sort(lanes_.begin(), lanes_.end(), [](const Operation* a, const Operation* b) {
-      return a->returned_ns < b->returned_ns;
-    });
+    std::ranges::stable_sort(lanes_, {}, &Operation::returned_ns);
     for (const Operation* batch : lanes_) {
       for (const std::string& text : batch->calls[0].args) take(*batch, text);
     }
@@ -213,8 +205,7 @@ class PlainChannel {
     std::vector<std::string>& given = given_[batch.client];
     wrong_ = wrong_ || std::find(given.begin(), given.end(), text) != given.end();
     given.push_back(text);
-    const auto message = std::find_if(messages_.begin(), messages_.end(),
-                                      [&](const Message& one) { return one.text == text; });
+    const auto message = std::ranges::find(messages_, text, &Message::text);
     wrong_ = wrong_ || message == messages_.end() || batch.returned_ns < message->called;
     if (!wrong_) message->returned = std::min(message->returned, batch.returned_ns);
   }
@@ -261,13 +252,9 @@ History random_channel(Random& random) {
     const std::string text = std::to_string(i);
     const int64_t called = random.between(0, 20), at = called + random.between(0, 8);
     const bool unknown = random.chance(0.15);
-    history.push_back({0,
-                       {{"publish", "c", {text}}},
-                       Value::of(std::string("OK")),
-                       called,
-                       at + random.between(0, 8),
-                       unknown ? Outcome::unknown : Outcome::ok,
-                       {}});
+    const int64_t end = at + random.between(0, 8);
+    const Outcome outcome = unknown ? Outcome::unknown : Outcome::ok;
+    history.push_back({0, {{"publish", "c", {text}}}, Value::of("OK"), called, end, outcome, {}});
     if (!unknown || random.chance(0.5)) order.emplace_back(at, text);
   }
   std::sort(order.begin(), order.end());

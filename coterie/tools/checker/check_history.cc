@@ -2,6 +2,8 @@
 #include "coterie/tools/checker/check_history.h"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -74,60 +76,39 @@ class CheckHistory {
   }
 
   CheckResult report(const std::optional<Violation>& violation, const Group& group) const {
-    CheckResult checked;
-    if (!violation) return checked;
-    checked.verdict = Verdict::violated;
-    checked.key = history_[group.operations[0]].calls[0].key;
-    checked.why = fmt::format("key {}: {}", checked.key, violation->why);
-    checked.operations.assign(violation->operations.begin(), violation->operations.end());
-    sort_by_call(checked.operations);
-    return checked;
+    if (!violation) return {};
+    return violated(history_[group.operations[0]].calls[0].key, *violation);
   }
 
-  // By call, and each once.
-  void sort_by_call(std::vector<size_t>& operations) const {
-    std::sort(operations.begin(), operations.end());
-    operations.erase(std::unique(operations.begin(), operations.end()), operations.end());
-    std::stable_sort(operations.begin(), operations.end(), [&](size_t a, size_t b) {
-      return history_[a].called_ns < history_[b].called_ns;
-    });
+  CheckResult violated(const std::string& key, const Violation& violation) const {
+    const std::set<size_t> distinct(violation.operations.begin(), violation.operations.end());
+    std::vector<size_t> operations(distinct.begin(), distinct.end());
+    std::ranges::stable_sort(operations, {}, [&](size_t i) { return history_[i].called_ns; });
+    return {Verdict::violated, fmt::format("key {}: {}", key, violation.why), std::move(operations),
+            Bound::none, key};
   }
 
   CheckResult met(Bound bound, const Part& part) const {
-    CheckResult checked;
-    checked.verdict = Verdict::bound_met;
-    checked.bound = bound;
-    checked.key = part.key_text();
-    switch (bound) {
-      case Bound::steps:
-        checked.why =
-            fmt::format("key {}: not decided within {} steps", checked.key, bounds_.steps_max);
-        break;
-      case Bound::memory:
-        checked.why = fmt::format("key {}: not decided within {} MiB of memory", checked.key,
-                                  bounds_.memory_bytes_max >> 20);
-        break;
-      default:
-        checked.why = fmt::format("key {}: more than {} operations are open at one moment",
-                                  checked.key, std::min<uint64_t>(bounds_.open_max, 1'024));
-    }
-    return checked;
+    const std::string key = part.key_text();
+    return {Verdict::bound_met, fmt::format("key {}: {}", key, why_met(bound)), {}, bound, key};
+  }
+
+  std::string why_met(Bound bound) const {
+    if (bound == Bound::steps) return fmt::format("not decided within {} steps", bounds_.steps_max);
+    if (bound == Bound::memory)
+      return fmt::format("not decided within {} MiB of memory", bounds_.memory_bytes_max >> 20);
+    return fmt::format("more than {} operations are open at one moment",
+                       std::min<uint64_t>(bounds_.open_max, 1'024));
   }
 
   CheckResult report(const Part& part, const Explanation& explanation) const {
-    CheckResult checked;
-    checked.verdict = Verdict::violated;
-    checked.key = part.key_text();
     std::string states;
     for (const std::string& state : explanation.states)
       states += (states.empty() ? "" : " or ") + state;
-    const Operation& stuck = history_[explanation.stuck];
-    checked.why =
-        fmt::format("key {}: no order explains {}; when it returned there could only be {}",
-                    checked.key, describe(stuck), states);
-    checked.operations.assign(explanation.operations.begin(), explanation.operations.end());
-    sort_by_call(checked.operations);
-    return checked;
+    const std::string why =
+        fmt::format("no order explains {}; when it returned there could only be {}",
+                    describe(history_[explanation.stuck]), states);
+    return violated(part.key_text(), {why, explanation.operations});
   }
 
   const History& history_;
@@ -139,20 +120,9 @@ class CheckHistory {
 }  // namespace
 
 CheckResult check_history(const History& history, Model model, const Bounds& bounds) {
-  if (const auto known = check_vocabulary(history, model); !known) {
-    CheckResult checked;
-    checked.verdict = Verdict::bound_met;
-    checked.bound = Bound::vocabulary;
-    checked.why = known.error().message;
-    return checked;
-  }
-  if (const auto known = check_initial(history); bounds.initial_unknown && !known) {
-    CheckResult checked;
-    checked.verdict = Verdict::bound_met;
-    checked.bound = Bound::vocabulary;
-    checked.why = known.error().message;
-    return checked;
-  }
+  Result<void> known = check_vocabulary(history, model);
+  if (known && bounds.initial_unknown) known = check_initial(history);
+  if (!known) return not_in_vocabulary(known.error().message);
   return CheckHistory(history, bounds).run(model);
 }
 

@@ -63,7 +63,7 @@ struct Bounds {
   uint64_t explain_tries_max = 2'000;
   // False: the searches that only look for an order are left out. Slower, with the same verdicts.
   bool narrow_sweeps = true;
-  ExpirySlack slack;
+  ExpirySlack slack = {};
   // True: what each key held at the start is not known, but one thing. Only of operations that
   // check_initial passes.
   bool initial_unknown = false;

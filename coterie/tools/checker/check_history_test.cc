@@ -91,8 +91,7 @@ TEST(CheckHistory, TransactionsJoinTheirKeys) {
 }
 
 TEST(CheckHistory, ADeadlineIsNeitherTooEarlyNorTooLate) {
-  Bounds bounds;
-  bounds.slack = {10'000, 10 * ms, true};
+  Bounds bounds{.slack = {10'000, 10 * ms, true}};
   // Set between 0 and 10 ms for 100 ms: there until 89 ms at least, gone at 121 ms.
   const auto at = [&](int64_t read_ms, Value value) {
     const History history = {op(1, {"setpx", "x", {"1", "100"}}, text("OK"), 0, 10 * ms),
@@ -248,8 +247,7 @@ History overlapping(size_t operations) {
 
 TEST(CheckHistory, TheStoresOrderIsTriedFirstAndNeverConvicts) {
   // Nobody could find this order by search within the bound.
-  Bounds bounds;
-  bounds.steps_max = 10;
+  const Bounds bounds{.steps_max = 10};
   History history = overlapping(40);
   EXPECT_EQ(verdict(history, Model::kv, bounds), Verdict::bound_met);
   for (size_t i = 0; i < history.size(); ++i) history[i].order = 100 + i;
@@ -275,14 +273,12 @@ History hard(size_t operations) {
 }
 
 TEST(CheckHistory, EveryBoundIsSaid) {
-  Bounds bounds;
-  bounds.steps_max = 1'000;
+  Bounds bounds{.steps_max = 1'000};
   CheckResult checked = check_history(overlapping(100), Model::kv, bounds);
   EXPECT_EQ(checked.bound, Bound::steps);
   EXPECT_THAT(checked.why, HasSubstr("within 1000 steps"));
 
-  bounds = {};
-  bounds.memory_bytes_max = 1 << 20;
+  bounds = {.memory_bytes_max = 1 << 20};
   checked = check_history(hard(4), Model::kv, bounds);
   EXPECT_EQ(checked.verdict, Verdict::violated);
   History sets;
@@ -294,8 +290,7 @@ TEST(CheckHistory, EveryBoundIsSaid) {
   EXPECT_EQ(checked.bound, Bound::memory);
   EXPECT_THAT(checked.why, HasSubstr("1 MiB"));
 
-  bounds = {};
-  bounds.open_max = 10;
+  bounds = {.open_max = 10};
   checked = check_history(overlapping(11), Model::kv, bounds);
   EXPECT_EQ(checked.bound, Bound::open);
   EXPECT_THAT(checked.why, HasSubstr("more than 10 operations"));
@@ -367,8 +362,7 @@ TEST(CheckHistory, AnUnknownOperationHappensOnce) {
       op(2, {"get", "x", {}}, text("2"), 3, 4), op(2, {"set", "x", {"1"}}, text("OK"), 5, 6),
       op(2, {"get", "x", {}}, text("2"), 7, 8)};
   for (const bool narrow_sweeps : {true, false}) {
-    Bounds bounds;
-    bounds.narrow_sweeps = narrow_sweeps;
+    const Bounds bounds{.narrow_sweeps = narrow_sweeps};
     EXPECT_EQ(verdict(history, Model::kv, bounds), Verdict::violated);
     History two = history;
     two.push_back(unknown(3, {"cas", "x", {"1", "2"}}, 6));
@@ -427,9 +421,7 @@ TEST(Timeline, DrawsWhatOverlaps) {
             "  client 1  set x 1 -> OK               |-----------|\n"
             "  client 2  get x -> nothing                |-----------|\n"
             "  client 3  set x a\\x0a\\x1b -> unknown          |..........\n");
-  TimelineOptions options;
-  options.operations_max = 1;
-  EXPECT_THAT(timeline(history, {0, 1, 2}, options), HasSubstr("... and 2 more"));
+  EXPECT_THAT(timeline(history, {0, 1, 2}, {.operations_max = 1}), HasSubstr("... and 2 more"));
 }
 
 }  // namespace

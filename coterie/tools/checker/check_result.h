@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace coterie::checker {
@@ -34,6 +35,11 @@ struct CheckResult {
   // The key (or keys, joined by spaces) of the part that is violated or met the bound.
   std::string key;
 };
+
+// Nothing was checked: the model does not know an operation.
+inline CheckResult not_in_vocabulary(std::string why) {
+  return {Verdict::bound_met, std::move(why), {}, Bound::vocabulary, {}};
+}
 
 // What a checker that knows more of its object than the general search says of a violation.
 

@@ -223,9 +223,7 @@ ConsistencyResult check_consistency(const History& history, Consistency model,
                                     const ConsistencyOptions& options) {
   ConsistencyResult result;
   if (model == Consistency::linearizable) {
-    Bounds bounds;
-    bounds.steps_max = options.steps_max;
-    bounds.explain_tries_max = 0;
+    const Bounds bounds{.steps_max = options.steps_max, .explain_tries_max = 0};
     result.verdict = check_history(history, Model::plain_register, bounds).verdict;
   }
   // The linearizability checker gives no order, and does not order a client's operations that touch.

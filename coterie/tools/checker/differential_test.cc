@@ -66,10 +66,7 @@ TEST_P(Differential, TheVerdictIsThatOfThePlainSearch) {
 }
 
 RandomHistoryOptions with(std::vector<std::string> names, uint64_t values) {
-  RandomHistoryOptions options;
-  options.names = std::move(names);
-  options.values = values;
-  return options;
+  return {.names = std::move(names), .values = values};
 }
 
 std::vector<Case> cases() {

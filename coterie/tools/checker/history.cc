@@ -24,21 +24,14 @@ std::string describe_call(const Call& call) {
 }  // namespace
 
 std::string describe(const Value& value) {
-  switch (value.kind) {
-    case Value::Kind::null:
-      return "nothing";
-    case Value::Kind::text:
-      return short_of(value.text);
-    case Value::Kind::list: {
-      std::string text = "[";
-      for (const Value& part : value.list) {
-        if (text.size() > 1) text += ", ";
-        text += describe(part);
-      }
-      return text + "]";
-    }
+  if (value.is_null()) return "nothing";
+  if (value.kind == Value::Kind::text) return short_of(value.text);
+  std::string text = "[";
+  for (const Value& part : value.list) {
+    if (text.size() > 1) text += ", ";
+    text += describe(part);
   }
-  return "";
+  return text + "]";
 }
 
 std::string describe(const Operation& operation) {

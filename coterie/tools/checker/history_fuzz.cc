@@ -20,9 +20,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto again = read_history(written);
   COTERIE_ASSERT(again.has_value() && *again == *history);
 
-  Bounds bounds;
-  bounds.steps_max = 20'000;
-  bounds.explain_tries_max = 50;
+  const Bounds bounds{.steps_max = 20'000, .explain_tries_max = 50};
   const CheckResult checked = check_history(*history, Model::automatic, bounds);
   COTERIE_ASSERT((checked.verdict == Verdict::bound_met) == (checked.bound != Bound::none));
   COTERIE_ASSERT((checked.verdict == Verdict::holds) == checked.why.empty());

@@ -36,9 +36,7 @@ TEST(InitialUnknown, IsOneThingThatTheKeyMayHaveHeld) {
     const int64_t changes = random.between(0, 8);
     for (int64_t c = 0; c < changes; ++c) maker.change(history);
     const bool right = legal_from_something(history);
-    Bounds bounds;
-    bounds.initial_unknown = true;
-    bounds.narrow_sweeps = random.chance(0.5);
+    const Bounds bounds{.narrow_sweeps = random.chance(0.5), .initial_unknown = true};
     const CheckResult checked = check_history(history, Model::kv, bounds);
     ASSERT_EQ(checked.verdict, right ? Verdict::holds : Verdict::violated)
         << text_of(history) << checked.why;
@@ -50,9 +48,7 @@ TEST(InitialUnknown, IsOneThingThatTheKeyMayHaveHeld) {
 
 TEST(InitialUnknown, IsRefusedWhereAResultIsHalfAnAnswer) {
   const History history = {{1, {{"cas", "x", {"1", "2"}}}, Value::of("0"), 0, 1, Outcome::ok, {}}};
-  Bounds bounds;
-  bounds.initial_unknown = true;
-  const CheckResult checked = check_history(history, Model::kv, bounds);
+  const CheckResult checked = check_history(history, Model::kv, {.initial_unknown = true});
   EXPECT_EQ(checked.bound, Bound::vocabulary);
   EXPECT_THAT(checked.why, testing::HasSubstr("'cas' cannot be checked"));
 }

@@ -153,12 +153,10 @@ Result<int64_t> number_field(const json::object& object, std::string_view name) 
 }
 
 Result<Call> call_of(const json::object& object) {
-  Call call;
   COTERIE_TRY(name, word_field(object, "op"));
   COTERIE_TRY(key, text_field(object, "key"));
   if (name == "txn") return refuse("a \"txn\" cannot be in another");
-  call.name = std::move(name);
-  call.key = std::move(key);
+  Call call{std::move(name), std::move(key), {}};
   const json::value* value = field_of(object, "value");
   const json::value* args = field_of(object, "args");
   if (value != nullptr && args != nullptr)

@@ -30,15 +30,10 @@ TEST(JsonLines, EveryKindOfOperationSurvivesWritingAndReading) {
   History history(4);
   history[0] = {1, {{"get", "k", {}}}, {}, -5, 7, Outcome::ok, {}};
   history[1] = {2, {{"cas", "k\n\"", {"a", "b"}}}, Value(), 1, 1, Outcome::unknown, {}};
-  history[2] = {
-      3,
-      {{"get", "a", {}}, {"smembers", "b", {}}},
-      Value::of(std::vector<Value>{
-          Value(), Value::of(std::vector<Value>{Value::of(std::string("\xff\x00x", 3))})}),
-      2,
-      3,
-      Outcome::ok,
-      UINT64_MAX};
+  const Value members = Value::of(std::vector<Value>{Value::of(std::string("\xff\x00x", 3))});
+  const Value results = Value::of(std::vector<Value>{Value(), members});
+  history[2] = {3,         {{"get", "a", {}}, {"smembers", "b", {}}}, results, 2, 3, Outcome::ok,
+                UINT64_MAX};
   history[3] = {4, {{"incr", "", {}}}, Value(), 4, 9, Outcome::failed, 7};
   std::stringstream file;
   write_history(history, file);
@@ -188,8 +183,7 @@ TEST(JsonLines, PlacesAreLinesOfTheFile) {
 }
 
 TEST(JsonLines, TheLimitsAreSaid) {
-  ReadLimits limits;
-  limits.line_bytes_max = 200;
+  ReadLimits limits{.line_bytes_max = 200};
   std::istringstream lengthy(std::string(example) + "\n" + std::string(300'000, ' ') + "\n");
   EXPECT_THAT(read_history(lengthy, limits).error().message, HasSubstr("line 2: longer than 200"));
   limits.operations_max = 1;
@@ -203,8 +197,7 @@ TEST(JsonLines, TheLimitsAreSaid) {
 
 // Reading up to the limit takes minutes: a file is counted before, whatever its form.
 TEST(JsonLines, AFileWithTooManyIsRefusedBeforeItIsRead) {
-  ReadLimits limits;
-  limits.operations_max = 2;
+  const ReadLimits limits{.operations_max = 2};
   const std::string one(example),
       no_operation = "{\"client\":\"nobody\"" + std::string(200, ' ') + "}";
   for (const std::string& text : {no_operation + "\n\n" + one + "\n" + one + "\n",
@@ -229,8 +222,7 @@ TEST(JsonLines, AStreamWithTooManyIsRefusedAtTheLimit) {
     pos_type seekoff(off_type, std::ios::seekdir, std::ios::openmode) override { return -1; }
     pos_type seekpos(pos_type, std::ios::openmode) override { return -1; }
   };
-  ReadLimits limits;
-  limits.operations_max = 2;
+  const ReadLimits limits{.operations_max = 2};
   const std::string one(example);
   Pipe pipe(one + "\n" + one + "\n" + one + "\nno operation");
   std::istream in(&pipe);

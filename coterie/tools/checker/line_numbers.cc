@@ -14,9 +14,7 @@ void LineNumbers::add(size_t operation, uint64_t line) {
 }
 
 std::string LineNumbers::of(size_t operation) const {
-  const auto after =
-      std::upper_bound(steps_.begin(), steps_.end(), operation,
-                       [](size_t wanted, const Step& step) { return wanted < step.operation; });
+  const auto after = std::ranges::upper_bound(steps_, operation, {}, &Step::operation);
   if (after == steps_.begin()) return fmt::format("operation {}", operation);
   const Step& step = *(after - 1);
   return fmt::format("line {}", step.line + (operation - step.operation));

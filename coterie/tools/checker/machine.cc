@@ -3,6 +3,7 @@
 #include "coterie/tools/checker/machine.h"
 
 #include <algorithm>
+#include <span>
 
 #include "coterie/base/assert.h"
 
@@ -61,12 +62,9 @@ Machine::State Machine::apply(State state, const Step& step) {
     const SequenceTable::Sequence keys = products_[state];
     product_.assign(keys.begin(), keys.end());
     for (uint32_t i = 0; i < step.calls && next != dead; ++i) {
-      const State key = apply_key(product_[calls[i].key], calls[i]);
-      if (key == dead) {
-        next = dead;
-      } else {
-        product_[calls[i].key] = key;
-      }
+      State& key = product_[calls[i].key];
+      key = apply_key(key, calls[i]);
+      if (key == dead) next = dead;
     }
     if (next != dead) next = products_.intern(product_);
   }
@@ -105,6 +103,11 @@ bool Machine::matches(const PartCall& call, uint32_t value) const {
 bool Machine::matches_number(const PartCall& call, int64_t number) {
   if (call.expect == Expect::anything) return true;
   return call.expect == Expect::text && number_of(pool_.text(call.result)) == number;
+}
+
+bool Machine::matches_list(const PartCall& call) const {
+  return call.expect == Expect::list &&
+         std::ranges::equal(scratch_, std::span(part_.lists).subspan(call.result, call.count));
 }
 
 Machine::State Machine::text_state(uint32_t value, uint32_t lease) {
@@ -266,11 +269,7 @@ Machine::State Machine::apply_set(State state, const PartCall& call) {
     case Word::scard:
       return matches_number(call, static_cast<int64_t>(scratch_.size())) ? state : dead;
     default:  // smembers
-      return call.expect == Expect::list &&
-                     std::equal(scratch_.begin(), scratch_.end(), part_.lists.begin() + call.result,
-                                part_.lists.begin() + call.result + call.count)
-                 ? state
-                 : dead;
+      return matches_list(call) ? state : dead;
   }
 }
 
@@ -302,11 +301,7 @@ Machine::State Machine::apply_hash(State state, const PartCall& call) {
     case Word::hlen:
       return matches_number(call, static_cast<int64_t>(scratch_.size() / 2)) ? state : dead;
     default:  // hgetall
-      return call.expect == Expect::list &&
-                     std::equal(scratch_.begin(), scratch_.end(), part_.lists.begin() + call.result,
-                                part_.lists.begin() + call.result + call.count)
-                 ? state
-                 : dead;
+      return matches_list(call) ? state : dead;
   }
 }
 
@@ -330,11 +325,7 @@ Machine::State Machine::apply_list(State state, const PartCall& call) {
     case Word::llen:
       return matches_number(call, length) ? state : dead;
     default:  // lrange
-      return call.expect == Expect::list &&
-                     std::equal(scratch_.begin(), scratch_.end(), part_.lists.begin() + call.result,
-                                part_.lists.begin() + call.result + call.count)
-                 ? state
-                 : dead;
+      return matches_list(call) ? state : dead;
   }
 }
 

@@ -58,6 +58,7 @@ class Machine {
   bool text_of(State state, uint32_t& value, uint32_t& lease) const;  // false: holds no text
   bool matches(const PartCall& call, uint32_t value) const;           // 0: nothing
   bool matches_number(const PartCall& call, int64_t number);
+  bool matches_list(const PartCall& call) const;  // that in scratch_
   std::string describe_key(State state) const;
 
   const Part& part_;

@@ -68,8 +68,7 @@ class Rules {
       }
       if (hold.from < hold.until) holds.push_back(hold);
     }
-    std::sort(holds.begin(), holds.end(),
-              [](const Hold& a, const Hold& b) { return a.from < b.from; });
+    std::ranges::sort(holds, {}, &Hold::from);
     const Hold* longest = nullptr;
     for (const Hold& hold : holds) {
       if (longest != nullptr && hold.from < longest->until) {
@@ -91,9 +90,7 @@ class Rules {
       if (call(i).word == Word::use && says_one(i)) grants.push_back({i, call(i).number});
     }
     std::vector<Grant> by_return = grants;
-    std::sort(by_return.begin(), by_return.end(), [&](const Grant& a, const Grant& b) {
-      return step(a.step).returned < step(b.step).returned;
-    });
+    std::ranges::sort(by_return, {}, [&](const Grant& grant) { return step(grant.step).returned; });
     const Grant* highest = nullptr;  // of those that had returned
     size_t next = 0;
     for (const Grant& grant : grants) {
@@ -121,8 +118,7 @@ class Rules {
   }
 
   std::optional<Violation> check_twice(std::vector<Grant> grants) const {
-    std::stable_sort(grants.begin(), grants.end(),
-                     [](const Grant& a, const Grant& b) { return a.token < b.token; });
+    std::ranges::stable_sort(grants, {}, &Grant::token);
     for (size_t i = 1; i < grants.size(); ++i) {
       const Grant &a = grants[i - 1], &b = grants[i];
       if (a.token != b.token || call(a.step).word != Word::acquire) continue;

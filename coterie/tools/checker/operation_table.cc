@@ -156,19 +156,8 @@ std::optional<Model> model_of(std::string_view name) {
 std::span<const std::string_view> model_names() { return models; }
 
 std::string_view bound_name(Bound bound) {
-  switch (bound) {
-    case Bound::none:
-      return "none";
-    case Bound::steps:
-      return "steps";
-    case Bound::memory:
-      return "memory";
-    case Bound::open:
-      return "open operations";
-    case Bound::vocabulary:
-      return "vocabulary";
-  }
-  return "?";
+  constexpr std::string_view names[] = {"none", "steps", "memory", "open operations", "vocabulary"};
+  return names[static_cast<size_t>(bound)];
 }
 
 }  // namespace coterie::checker

@@ -97,14 +97,11 @@ Part PartBuilder::build(std::span<const uint32_t> operations, ValuePool& pool) {
     }
   }
   if (timers) add_timers(part);
-  const auto by_call = [](const Step& a, const Step& b) { return a.called < b.called; };
-  if (!std::is_sorted(part.steps.begin(), part.steps.end(), by_call)) {
+  if (!std::ranges::is_sorted(part.steps, {}, &Step::called)) {
     // `after` and `lease` name steps by their place before sorting.
     std::vector<uint32_t> order(part.steps.size());
     for (uint32_t i = 0; i < order.size(); ++i) order[i] = i;
-    std::stable_sort(order.begin(), order.end(), [&](uint32_t a, uint32_t b) {
-      return part.steps[a].called < part.steps[b].called;
-    });
+    std::ranges::stable_sort(order, {}, [&](uint32_t i) { return part.steps[i].called; });
     std::vector<uint32_t> place(order.size());
     std::vector<Step> sorted;
     sorted.reserve(order.size());
@@ -179,17 +176,9 @@ PartCall PartBuilder::translate(const Call& given, const Value* result, Part& pa
 
 void PartBuilder::expect(const WordInfo& info, const Value& result, PartCall& call, Part& part) {
   if (info.shape == Shape::done) return;
-  switch (result.kind) {
-    case Value::Kind::null:
-      call.expect = Expect::null;
-      return;
-    case Value::Kind::text:
-      call.expect = Expect::text;
-      call.result = pool_->intern(result.text);
-      return;
-    case Value::Kind::list:
-      return expect_list(info, result, call, part);
-  }
+  if (result.kind == Value::Kind::list) return expect_list(info, result, call, part);
+  call.expect = result.is_null() ? Expect::null : Expect::text;
+  if (!result.is_null()) call.result = pool_->intern(result.text);
 }
 
 void PartBuilder::expect_list(const WordInfo& info, const Value& result, PartCall& call,
@@ -229,11 +218,7 @@ void PartBuilder::add_timers(Part& part) {
       timer.first_call = static_cast<uint32_t>(part.calls.size());
       timer.after = i;
       timer.timer = true;
-      PartCall expire;
-      expire.word = Word::expire;
-      expire.key = call.key;
-      expire.lease = call.lease;
-      part.calls.push_back(expire);
+      part.calls.push_back({.word = Word::expire, .key = call.key, .lease = call.lease});
       part.steps.push_back(timer);
     }
   }

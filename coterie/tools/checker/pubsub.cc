@@ -50,9 +50,7 @@ class Channel {
       message.called = std::min(message.called, operation.called_ns);
       ++message.times;
     }
-    std::stable_sort(batches_.begin(), batches_.end(), [&](uint32_t a, uint32_t b) {
-      return history_[a].returned_ns < history_[b].returned_ns;
-    });
+    std::ranges::stable_sort(batches_, {}, [&](uint32_t i) { return history_[i].returned_ns; });
   }
 
   std::optional<Violation> run() {
@@ -120,9 +118,7 @@ class Channel {
       by_return.push_back(i);
       if (waits_for[i] == 0) ready.push(i);
     }
-    std::stable_sort(by_return.begin(), by_return.end(), [&](uint32_t a, uint32_t b) {
-      return messages_[a].returned < messages_[b].returned;
-    });
+    std::ranges::stable_sort(by_return, {}, [&](uint32_t i) { return messages_[i].returned; });
     for (size_t first = 0; first < by_return.size();) {
       if (taken_[by_return[first]]) {
         ++first;

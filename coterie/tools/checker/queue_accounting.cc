@@ -92,9 +92,8 @@ class Books {
     }
     std::vector<Stay> by_call = taken;
     const auto put_in = [&](const Stay& stay) { return step(items_[stay.value].push).called; };
-    std::sort(taken.begin(), taken.end(), [](const Stay& a, const Stay& b) { return a.in < b.in; });
-    std::sort(by_call.begin(), by_call.end(),
-              [&](const Stay& a, const Stay& b) { return put_in(a) < put_in(b); });
+    std::ranges::sort(taken, {}, &Stay::in);
+    std::ranges::sort(by_call, {}, put_in);
     // Of those put in before the call of `b`, the one that was taken out last.
     const Stay* last = nullptr;
     size_t next = 0;
@@ -128,18 +127,15 @@ class Books {
         later.push_back({call.a, i, step(i).returned, step(item.pops[0]).called});
       }
     }
-    const auto earlier = [](const Stay& a, const Stay& b) { return a.in < b.in; };
-    std::sort(later.begin(), later.end(), earlier);
-    std::sort(kept.begin(), kept.end(), earlier);
-    std::sort(unknown_pops_.begin(), unknown_pops_.end());
+    std::ranges::sort(later, {}, &Stay::in);
+    std::ranges::sort(kept, {}, &Stay::in);
+    std::ranges::sort(unknown_pops_);
     std::vector<uint32_t> longest(later.size());  // of those up to here, the one that stays longest
     for (uint32_t i = 0; i < later.size(); ++i)
       longest[i] = i > 0 && later[longest[i - 1]].out > later[i].out ? longest[i - 1] : i;
     const auto before = [](const std::vector<Stay>& stays, int64_t at) {
-      return static_cast<size_t>(
-          std::partition_point(stays.begin(), stays.end(),
-                               [&](const Stay& stay) { return stay.in < at; }) -
-          stays.begin());
+      return static_cast<size_t>(std::ranges::lower_bound(stays, at, {}, &Stay::in) -
+                                 stays.begin());
     };
     for (const uint32_t i : empty_) {
       const size_t in = before(later, step(i).called);
@@ -147,8 +143,7 @@ class Books {
         return hidden(i, later[longest[in - 1]].value);
       const size_t lost = before(kept, step(i).called);
       const auto pops =
-          std::upper_bound(unknown_pops_.begin(), unknown_pops_.end(), step(i).returned) -
-          unknown_pops_.begin();
+          std::ranges::upper_bound(unknown_pops_, step(i).returned) - unknown_pops_.begin();
       if (lost > static_cast<size_t>(pops))
         return missing(i, kept, lost, static_cast<size_t>(pops));
     }

@@ -19,8 +19,8 @@ struct RandomHistoryOptions {
   size_t operations = 8;
   uint32_t clients = 3;
   size_t keys = 1;
-  uint64_t values = 3;  // how many different ones; 0: every written value is new
-  std::string prefix;   // of values that are new
+  uint64_t values = 3;      // how many different ones; 0: every written value is new
+  std::string prefix = {};  // of values that are new
   double unknown = 0.1;
   double failed = 0.05;
   double transactions = 0;
@@ -82,8 +82,7 @@ class RandomHistory {
     }
     std::vector<size_t> order(plans.size());
     for (size_t i = 0; i < order.size(); ++i) order[i] = i;
-    std::stable_sort(order.begin(), order.end(),
-                     [&](size_t a, size_t b) { return plans[a].at < plans[b].at; });
+    std::ranges::stable_sort(order, {}, [&](size_t i) { return plans[i].at; });
     reference::Objects objects;
     for (const size_t i : order) {
       end_leases(objects, plans[i].at);
@@ -166,8 +165,7 @@ class RandomHistory {
     Call expire;
   };
   void end_leases(reference::Objects& objects, int64_t now) {
-    std::stable_sort(leases_.begin(), leases_.end(),
-                     [](const Lease& a, const Lease& b) { return a.end < b.end; });
+    std::ranges::stable_sort(leases_, {}, &Lease::end);
     while (!leases_.empty() && leases_.front().end <= now) {
       const Call& expire = leases_.front().expire;
       reference::carry_out(objects[expire.key], expire, nullptr);

@@ -33,8 +33,7 @@ Result<void> read_objects(std::istream& in, const ReadLimits& limits, JsonObject
   }
   if (in.bad()) return fail(Fault::io, "the input cannot be read");
   COTERIE_CHECK(decoder.finish(text));
-  COTERIE_TRY(last, objects.feed(text, true));
-  static_cast<void>(last);
+  COTERIE_CHECK(objects.feed(text, true));
   return {};
 }
 

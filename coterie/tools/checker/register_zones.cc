@@ -74,8 +74,7 @@ class Zones {
     for (const Cluster& cluster : clusters_) {
       if (cluster.forward()) forward.push_back(&cluster);
     }
-    std::sort(forward.begin(), forward.end(),
-              [](const Cluster* a, const Cluster* b) { return a->first_return < b->first_return; });
+    std::ranges::sort(forward, {}, &Cluster::first_return);
     for (size_t i = 1; i < forward.size(); ++i) {
       if (forward[i]->first_return < forward[i - 1]->last_call)
         return explain(*forward[i - 1], *forward[i]);
@@ -83,9 +82,7 @@ class Zones {
     for (const Cluster& inner : clusters_) {
       if (inner.called == none || inner.forward() || inner.first_return == never) continue;
       // The last forward zone that begins before it.
-      auto outer = std::partition_point(forward.begin(), forward.end(), [&](const Cluster* zone) {
-        return zone->first_return < inner.last_call;
-      });
+      auto outer = std::ranges::lower_bound(forward, inner.last_call, {}, &Cluster::first_return);
       if (outer == forward.begin()) continue;
       --outer;
       if (inner.first_return < (*outer)->last_call) return explain(**outer, inner);

@@ -16,8 +16,7 @@ std::vector<Event> events_of(const Part& part) {
   for (uint32_t i = 0; i < part.steps.size(); ++i) {
     if (part.steps[i].returned != never) returns.push_back({part.steps[i].returned, i, true});
   }
-  std::stable_sort(returns.begin(), returns.end(),
-                   [](const Event& a, const Event& b) { return a.at < b.at; });
+  std::ranges::stable_sort(returns, {}, &Event::at);
   events.reserve(part.steps.size() + returns.size());
   size_t next = 0;
   for (uint32_t i = 0; i < part.steps.size(); ++i) {

@@ -3,6 +3,7 @@
 // that a search has used, are kept so.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <span>
 #include <vector>
@@ -57,11 +58,8 @@ class SequenceTable {
     using is_transparent = void;
     const SequenceTable* table;
     bool operator()(uint32_t a, uint32_t b) const { return a == b; }
-    bool operator()(uint32_t a, Sequence b) const { return same((*table)[a], b); }
-    bool operator()(Sequence a, uint32_t b) const { return same(a, (*table)[b]); }
-    static bool same(Sequence a, Sequence b) {
-      return a.size() == b.size() && std::equal(a.begin(), a.end(), b.begin());
-    }
+    bool operator()(uint32_t a, Sequence b) const { return std::ranges::equal((*table)[a], b); }
+    bool operator()(Sequence a, uint32_t b) const { return std::ranges::equal(a, (*table)[b]); }
   };
 
   std::vector<uint32_t> numbers_;

@@ -125,17 +125,8 @@ class Sweep {
     seen_.clear();
     after_.clear();
     // First come, first served: what uses few unknown operations stands for what uses more.
-    if (!kinds_.empty() && now_.size() > 1) {
-      std::stable_sort(now_.begin(), now_.end(),
-                       [](const Config& a, const Config& b) { return a.uses < b.uses; });
-    }
-    for (const Config& config : now_) {
-      if (config.placed.test(slot)) {
-        after_.add(config);
-      } else {
-        seen_.add(config);
-      }
-    }
+    if (!kinds_.empty() && now_.size() > 1) std::ranges::stable_sort(now_, {}, &Config::uses);
+    for (const Config& config : now_) sort_in(config, slot);
     const bool last_resort = plan_.last_resort && !kinds_.empty();
     narrowed_ = narrowed_ || (narrow_ && !kinds_.empty());
     if (last_resort && !close(slot, Unknown::left_out)) return false;
@@ -238,6 +229,10 @@ class Sweep {
           place_if_right(config, step);
       }
     }
+    sort_in(config, wanted);
+  }
+
+  void sort_in(const Config& config, uint32_t wanted) {
     if (config.placed.test(wanted)) {
       after_.add(config);
     } else {

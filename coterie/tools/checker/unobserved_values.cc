@@ -27,7 +27,7 @@ class UnobservedValues {
     }
     if (counts_) return;
     if (appends_) {
-      // UnobservedValues become parts of texts, which must not look like one of the history's.
+      // Values become parts of texts, which must not look like one of the history's.
       for (uint32_t value = 1; value < pool_.values(); ++value) {
         if (pool_.text(value).find(unobserved_byte) != std::string_view::npos) return;
       }

@@ -22,8 +22,7 @@ bool follows_its_order(const History& history, const Part& part, ValuePool& pool
     const Step& step = part.steps[i];
     return std::tuple(*history[step.operation].order, step.pure, step.called);
   };
-  std::sort(order.begin(), order.end(),
-            [&](uint32_t a, uint32_t b) { return place(a) < place(b); });
+  std::ranges::sort(order, {}, place);
   Machine machine(part, pool);
   Machine::State state = machine.initial();
   int64_t latest_call = std::numeric_limits<int64_t>::min();

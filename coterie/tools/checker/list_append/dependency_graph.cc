@@ -71,9 +71,7 @@ std::vector<uint32_t> DependencyGraph::components(Dependencies allowed) const {
 }
 
 bool DependencyGraph::has_cycle(Dependencies allowed) const {
-  const std::vector<uint32_t> component = components(allowed);
-  return std::any_of(component.begin(), component.end(),
-                     [](uint32_t number) { return number != no_index; });
+  return std::ranges::any_of(components(allowed), [](uint32_t one) { return one != no_index; });
 }
 
 // Searches breadth first. A state is twice a vertex, plus 1 once the single read_write edge is used.

@@ -176,8 +176,7 @@ DependencyGraph::Cycle gravest_cycle(const DependencyGraph& graph) {
 
 Anomaly name_of_cycle(const DependencyGraph::Cycle& cycle) {
   const auto count = [&](Dependency kind) {
-    return std::count_if(cycle.begin(), cycle.end(),
-                         [&](const DependencyGraph::Link& link) { return link.kind == kind; });
+    return std::ranges::count(cycle, kind, &DependencyGraph::Link::kind);
   };
   Anomaly anomaly;
   using Words = std::pair<const char*, const char*>;
@@ -253,9 +252,8 @@ CheckResult verdict_of(const ListHistory& history, const std::vector<Anomaly>& a
   }
   const std::set<size_t> distinct(first.operations.begin(), first.operations.end());
   checked.operations.assign(distinct.begin(), distinct.end());
-  std::stable_sort(checked.operations.begin(), checked.operations.end(), [&](size_t a, size_t b) {
-    return history.transactions()[a].called_ns < history.transactions()[b].called_ns;
-  });
+  std::ranges::stable_sort(checked.operations, {},
+                           [&](size_t i) { return history.transactions()[i].called_ns; });
   return checked;
 }
 
@@ -271,13 +269,9 @@ std::vector<Anomaly> find_anomalies(const ListHistory& history) {
 CheckResult check_list_append(const History& history) {
   ListHistory lists;
   for (const Operation& operation : history) {
-    if (const Result<void> added = lists.add(operation); !added) {
-      CheckResult checked;
-      checked.verdict = Verdict::bound_met;
-      checked.bound = Bound::vocabulary;
-      checked.why = fmt::format("operation {}: {}", lists.size(), added.error().message);
-      return checked;
-    }
+    if (const Result<void> added = lists.add(operation); !added)
+      return not_in_vocabulary(
+          fmt::format("operation {}: {}", lists.size(), added.error().message));
   }
   return verdict_of(lists, find_anomalies(lists));
 }
@@ -307,8 +301,7 @@ Excerpt excerpt_of(const ListHistory& history, const std::vector<Anomaly>& anoma
   excerpt.history.reserve(indices.size());
   for (const size_t index : indices) excerpt.history.push_back(history.operation(index));
   for (size_t& index : shown)
-    index = static_cast<size_t>(std::lower_bound(indices.begin(), indices.end(), index) -
-                                indices.begin());
+    index = static_cast<size_t>(std::ranges::lower_bound(indices, index) - indices.begin());
   return excerpt;
 }
 

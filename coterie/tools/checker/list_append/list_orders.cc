@@ -181,8 +181,7 @@ class OrderInference {
   void follow(uint32_t transaction) {
     const std::span<const Access> accesses = history_.accesses(transaction);
     by_key_.assign(accesses.begin(), accesses.end());
-    std::stable_sort(by_key_.begin(), by_key_.end(),
-                     [](const Access& a, const Access& b) { return a.key < b.key; });
+    std::ranges::stable_sort(by_key_, {}, &Access::key);
     for (size_t first = 0, end = 0; first < by_key_.size(); first = end) {
       while (end < by_key_.size() && by_key_[end].key == by_key_[first].key) ++end;
       follow_on_key(transaction, std::span(by_key_).subspan(first, end - first));
