@@ -99,12 +99,11 @@ void Conversation::answered(const Answer& answer, int64_t called_ns, int64_t ret
 }
 
 Heard Conversation::hear(const Answer& answer, int64_t called_ns, int64_t returned_ns) {
-  Heard what;
-  what.answer = &answer;
-  what.connection = answer.connection;
-  what.called_ns = called_ns;
-  what.returned_ns = returned_ns;
-  what.pushed = answer.pushed;
+  Heard what{.connection = answer.connection,
+             .called_ns = called_ns,
+             .returned_ns = returned_ns,
+             .pushed = answer.pushed,
+             .answer = &answer};
   if (!answer.sent) {
     what.outcome = checker::Outcome::failed;
   } else if (answer.value && !(answer.value->is_error() && !expects_error(answer.value->text))) {
@@ -163,14 +162,14 @@ std::string Conversation::some_key(std::string_view prefix) {
 
 checker::Operation Conversation::operation(const Heard& heard, std::vector<checker::Call> calls,
                                            checker::Value result) const {
-  checker::Operation operation;
-  operation.client = options_.client;
-  operation.calls = std::move(calls);
-  operation.called_ns = heard.called_ns;
-  operation.returned_ns = heard.returned_ns;
-  operation.outcome = heard.outcome;
-  if (heard.outcome == checker::Outcome::ok) operation.result = std::move(result);
-  return operation;
+  if (heard.outcome != checker::Outcome::ok) result = {};
+  return {options_.client,
+          std::move(calls),
+          std::move(result),
+          heard.called_ns,
+          heard.returned_ns,
+          heard.outcome,
+          {}};
 }
 
 Conversation::Words SingleCommand::begin() {
@@ -181,6 +180,14 @@ Conversation::Words SingleCommand::begin() {
 Conversation::Words SingleCommand::heard(const Heard& heard) {
   record(operation(heard, {draft_.call}, draft_.reading(heard.value)));
   return {};
+}
+
+Heard refusal_as_failure(Heard heard) {
+  if (heard.outcome != checker::Outcome::ok) return heard;
+  if (heard.value.is_error() || heard.value.is_null())
+    heard.outcome = heard.value.text.starts_with("ONCEEXPIRED") ? checker::Outcome::unknown
+                                                                : checker::Outcome::failed;
+  return heard;
 }
 
 checker::Value as_text(const resp::Value& value) {

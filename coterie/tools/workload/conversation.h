@@ -16,10 +16,10 @@ namespace coterie::workload {
 // `failed`; one that nothing explains is a surprise.
 struct Heard {
   checker::Outcome outcome = checker::Outcome::unknown;
-  resp::Value value;  // of Outcome::ok; an error only if the script said that it expects it
+  resp::Value value = {};  // of Outcome::ok; an error only if the script said that it expects it
   uint64_t connection = 0;
   int64_t called_ns = 0, returned_ns = 0;
-  std::vector<resp::Value> pushed;
+  std::vector<resp::Value> pushed = {};
   const Answer* answer = nullptr;  // valid during Conversation::heard()
 };
 
@@ -113,6 +113,10 @@ class SingleCommand : public Conversation {
 
 // Whether an error, of Coterie or Redis, says that the cluster could not execute a command.
 bool says_not_executed(std::string_view error);
+
+// An error that was expected, and the nil of an EXEC, say that nothing was done. After ONCEEXPIRED
+// that is not known.
+Heard refusal_as_failure(Heard heard);
 
 // Readings of replies.
 checker::Value as_text(const resp::Value& value);  // bulk, integer or null

@@ -117,11 +117,7 @@ class Appender final : public ListConversation {
   }
 
   void broken_off() override {
-    if (phase_ == Phase::once) {
-      Heard nothing;
-      nothing.called_ns = *once_called_ns_;
-      record(transaction(nothing, body_, {}));
-    }
+    if (phase_ == Phase::once) record(transaction({.called_ns = *once_called_ns_}, body_, {}));
     release();
   }
 
@@ -199,15 +195,6 @@ class Appender final : public ListConversation {
     phase_ = Phase::chore;
     chore_ = chore;
     return chore.was_read ? Words{"DEL", ListPool::key_of(chore.list)} : command({chore.list, ""});
-  }
-
-  // The errors that expects_error() lets through, and the nil of an EXEC.
-  static Heard refusal_as_failure(Heard heard) {
-    if (heard.outcome != checker::Outcome::ok) return heard;
-    if (heard.value.is_error() || heard.value.is_null())
-      heard.outcome = heard.value.text.starts_with("ONCEEXPIRED") ? checker::Outcome::unknown
-                                                                  : checker::Outcome::failed;
-    return heard;
   }
 
   Words go_on(const Heard& heard) {

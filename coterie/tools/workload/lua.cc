@@ -23,10 +23,7 @@ class Lua final : public Conversation {
   using Conversation::Conversation;
 
  protected:
-  Words begin() override {
-    words_ = draw();
-    return words_;
-  }
+  Words begin() override { return words_ = draw(); }
 
   Words heard(const Heard& heard) override {
     const bool ok = heard.outcome == checker::Outcome::ok;

@@ -12,12 +12,14 @@ namespace coterie::workload::model {
 
 namespace {
 
+const Reply no_reply;
+
 const Rules& rules() {
   static const Rules all = [] {
     Rules made;
-    for (const auto add : {add_string_rules, add_bit_rules, add_key_rules, add_script_rules,
-                           add_list_rules, add_hash_rules, add_set_rules, add_sorted_set_rules,
-                           add_geo_rules, add_stream_rules, add_json_rules, add_search_rules})
+    for (const auto add :
+         {add_string_rules, add_key_rules, add_collection_rules, add_sorted_set_rules,
+          add_stream_rules, add_json_rules, add_search_rules})
       add(made);
     return made;
   }();
@@ -178,7 +180,6 @@ void Model::advance(int64_t now_ms) {
       if (item->deadline_ms > now_ms) lasting.insert(key);
     }
     if (none.keys.empty()) continue;
-    const Reply no_reply;
     Call call(data_, learned_, reader_, none, now_ms_, no_reply);
     for (const std::string& key : none.keys) call.write(key, call.find(key)->type);
     const size_t earlier = data_.changes.size();
@@ -190,7 +191,6 @@ void Model::advance(int64_t now_ms) {
 
 // `reply`: nullptr if the command waits.
 Verdict Model::run(Command& command, const Reply* reply, const std::string* only_key) {
-  const Reply no_reply;
   const Reply& given = reply == nullptr ? no_reply : *reply;
   if (command.name == "feed|create" && !given.is_error()) {
     data_.feeds.emplace(command.db, command.args.at(0));
@@ -246,7 +246,6 @@ bool Model::has_data_for(const Command& command, const std::string& key) {
   const auto rule = rules().find(command.name);
   if (rule == rules().end() || !data_.keys[command.db].contains(key)) return false;
   Command own = command;
-  const Reply no_reply;
   Call call(data_, learned_, reader_, own, now_ms_, no_reply);
   call.only_key = &key;
   call.probing = true;
@@ -264,7 +263,6 @@ void Model::evict(const Key& key, bool only_volatile) {
 void Model::adopt(const Command& command) {
   if (is_of_feed_or_view(command)) return;
   Command own = command;
-  const Reply no_reply;
   Call call(data_, learned_, reader_, own, now_ms_, no_reply);
   for (const std::string& key : command.keys) call.put(key, read_item(reader_, {command.db, key}));
   call.finish();

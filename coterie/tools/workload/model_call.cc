@@ -74,7 +74,8 @@ bool is_empty_collection(const Item& item) {
 }  // namespace
 
 Reply null() { return {}; }
-Reply ok() { return of_kind(Reply::Kind::simple, "OK"); }
+Reply ok() { return simple("OK"); }
+Reply simple(std::string value) { return of_kind(Reply::Kind::simple, std::move(value)); }
 Reply text(std::string value) { return of_kind(Reply::Kind::bulk, std::move(value)); }
 Reply array(Replies elements) { return of_kind(Reply::Kind::array, {}, std::move(elements)); }
 Reply in_any_order(Reply all) { return of_kind(Reply::Kind::set, {}, std::move(all.elements)); }

@@ -20,6 +20,7 @@ using Replies = std::vector<Reply>;
 
 Reply null();
 Reply ok();
+Reply simple(std::string value);
 Reply text(std::string value);
 Reply real(double value, double tolerance = 0);  // matches any text of that number
 Reply array(Replies elements);
@@ -123,14 +124,9 @@ Reply add_real(Call& c, std::string& value, double amount);
 using Rules = std::map<std::string, Reply (*)(Call&)>;
 void add_rules(Rules& rules, std::string_view names, Reply (*rule)(Call&));  // parted by spaces
 void add_string_rules(Rules& rules);
-void add_bit_rules(Rules& rules);
 void add_key_rules(Rules& rules);
-void add_script_rules(Rules& rules);
-void add_list_rules(Rules& rules);
-void add_hash_rules(Rules& rules);
-void add_set_rules(Rules& rules);
+void add_collection_rules(Rules& rules);
 void add_sorted_set_rules(Rules& rules);
-void add_geo_rules(Rules& rules);
 void add_stream_rules(Rules& rules);
 void add_json_rules(Rules& rules);
 void add_search_rules(Rules& rules);

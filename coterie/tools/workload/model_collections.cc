@@ -8,10 +8,6 @@ namespace coterie::workload::model {
 
 namespace {
 
-Words::iterator at(Words& list, size_t index) {
-  return list.begin() + static_cast<std::ptrdiff_t>(index);
-}
-
 void push_one(Words& list, bool left, const std::string& value) {
   list.insert(left ? list.begin() : list.end(), value);
 }
@@ -125,10 +121,10 @@ Reply lrem(Call& c) {
 Reply linsert(Call& c) {
   Words& list = c.write(c.word(), Type::list).list;
   const bool after = c.options({"BEFORE", "AFTER"}).contains("AFTER");
-  const auto pivot = static_cast<size_t>(std::ranges::find(list, c.word()) - list.begin());
+  const auto pivot = std::ranges::find(list, c.word());
   const std::string value = c.word();
-  if (pivot == list.size()) return integer(list.empty() ? 0 : -1);
-  list.insert(at(list, pivot + (after ? 1 : 0)), value);
+  if (pivot == list.end()) return integer(list.empty() ? 0 : -1);
+  list.insert(pivot + (after ? 1 : 0), value);
   return integer(list.size());
 }
 
@@ -343,7 +339,7 @@ Reply set_combine(Call& c) {
 
 }  // namespace
 
-void add_list_rules(Rules& rules) {
+void add_collection_rules(Rules& rules) {
   add_rules(rules, "lpush rpush lpushx rpushx", push);
   add_rules(rules, "lpop rpop", pop);
   add_rules(rules, "blpop brpop lmpop blmpop", pop_first_of);
@@ -355,9 +351,6 @@ void add_list_rules(Rules& rules) {
   add_rules(rules, "lrem", lrem);
   add_rules(rules, "linsert", linsert);
   add_rules(rules, "lpos", lpos);
-}
-
-void add_hash_rules(Rules& rules) {
   add_rules(rules, "hset hsetnx hmset", hset);
   add_rules(rules, "hsetex", hsetex);
   add_rules(rules, "hlen hget hexists hstrlen hmget hgetall hkeys hvals", hash_read);
@@ -367,9 +360,6 @@ void add_hash_rules(Rules& rules) {
   add_rules(rules, "hexpire hpexpire hexpireat hpexpireat hpersist", hexpire);
   add_rules(rules, "httl hpttl hexpiretime hpexpiretime", httl);
   add_rules(rules, "hgetex hgetdel", hgetex);
-}
-
-void add_set_rules(Rules& rules) {
   add_rules(rules, "sadd srem", set_change);
   add_rules(rules, "scard smembers sismember smismember", set_read);
   add_rules(rules, "spop srandmember sscan", set_sample);

@@ -104,9 +104,6 @@ Reply json_mget(Call& c) {
 }
 
 Reply as_resp(const Document& node) {
-  const auto simple = [](const std::string& word) {
-    return Reply{Reply::Kind::simple, 0, word, {}};
-  };
   if (node.type() == "null") return null();
   if (node.type() == "boolean") return simple(node.text);
   if (node.type() == "integer") return integer(to_integer(node.text).value_or(0));

@@ -344,9 +344,8 @@ Reply sample(Call& c, const std::map<std::string, Reply>& all, std::string_view 
 
 void add_key_rules(Rules& rules) {
   add_rules(rules, "del unlink exists touch", count_keys);
-  add_rules(rules, "type", [](Call& c) {
-    return Reply{Reply::Kind::simple, 0, std::string(type_name(c.find(c.word()))), {}};
-  });
+  add_rules(rules, "type",
+            [](Call& c) { return simple(std::string(type_name(c.find(c.word())))); });
   add_rules(rules, "expire pexpire expireat pexpireat persist", expire);
   add_rules(rules, "ttl pttl expiretime pexpiretime", ttl);
   add_rules(rules, "rename renamenx copy move", transfer);
@@ -368,9 +367,6 @@ void add_key_rules(Rules& rules) {
   add_rules(rules, "restore restore-asking", restore);
   add_rules(rules, "sort sort_ro", sort);
   add_rules(rules, "publish spublish", publish);
-}
-
-void add_script_rules(Rules& rules) {
   add_rules(rules, "eval eval_ro evalsha evalsha_ro fcall fcall_ro", call_script);
   add_rules(rules, "script|load", script_load);
   add_rules(rules, "script|show", [](Call& c) {

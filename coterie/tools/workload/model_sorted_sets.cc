@@ -392,7 +392,7 @@ Reply geosearch(Call& c) {
 }  // namespace
 
 void add_sorted_set_rules(Rules& rules) {
-  add_rules(rules, "zadd zincrby", zadd);
+  add_rules(rules, "zadd zincrby geoadd", zadd);
   add_rules(rules, "zrem", zrem);
   add_rules(rules, "zcard zscore zmscore", zscore);
   add_rules(rules, "zrank zrevrank", zrank);
@@ -404,10 +404,6 @@ void add_sorted_set_rules(Rules& rules) {
             "zrevrangebylex zremrangebyrank zremrangebyscore zremrangebylex zcount zlexcount",
             zrange);
   add_rules(rules, "zunion zinter zdiff zunionstore zinterstore zdiffstore zintercard", zcombine);
-}
-
-void add_geo_rules(Rules& rules) {
-  add_rules(rules, "geoadd", zadd);
   add_rules(rules, "geopos", geopos);
   add_rules(rules, "geodist", geodist);
   add_rules(

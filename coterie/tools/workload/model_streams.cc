@@ -440,10 +440,8 @@ std::map<std::string, size_t> pending_by_consumer(const Group& group) {
 }
 
 Reply xpending(Call& c) {
-  const Group& group = [&]() -> const Group& {
-    Stream& stream = existing_stream(c, c.word());
-    return existing_group(c, stream, c.word());
-  }();
+  Stream& stream = existing_stream(c, c.word());
+  const Group& group = existing_group(c, stream, c.word());
   Replies rows;
   if (c.left() == 0) {
     if (group.pending.empty()) return array({integer(0), null(), null(), null()});

@@ -374,9 +374,6 @@ void add_string_rules(Rules& rules) {
   add_rules(rules, "getrange substr", getrange);
   add_rules(rules, "setrange", setrange);
   add_rules(rules, "lcs", lcs);
-}
-
-void add_bit_rules(Rules& rules) {
   add_rules(rules, "setbit getbit", one_bit);
   add_rules(rules, "bitcount bitpos", search_bits);
   add_rules(rules, "bitop", bitop);

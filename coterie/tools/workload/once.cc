@@ -23,20 +23,15 @@ class Once final : public Conversation {
   Words heard(const Heard& heard) override {
     if (!open_) called_ns_ = heard.called_ns;
     open_ = true;
-    const bool forgotten = heard.outcome == checker::Outcome::ok && heard.value.is_error();
     if (heard.outcome != checker::Outcome::ok) return words();
     Heard all = heard;
     all.called_ns = called_ns_;
-    if (forgotten) all.outcome = checker::Outcome::unknown;
+    if (heard.value.is_error()) all.outcome = checker::Outcome::unknown;  // it was forgotten
     record(operation(all, {call()}, as_text(heard.value)));
     return {};
   }
 
-  void broken_off() override {
-    Heard nothing;
-    nothing.called_ns = called_ns_;
-    record(operation(nothing, {call()}, {}));
-  }
+  void broken_off() override { record(operation({.called_ns = called_ns_}, {call()}, {})); }
 
   bool expects_error(std::string_view error) const override {
     return error.starts_with("ONCEEXPIRED");

@@ -60,21 +60,11 @@ std::unique_ptr<Script> make_script(const ScriptOptions& options) {
       return lua_script(options);
     case Kind::mixed:
       return mixed_script(options);
-    case Kind::commands:
-    case Kind::cache:
-    case Kind::publisher:
-    case Kind::listener:
-    case Kind::memory:
-    case Kind::quotas:
-    case Kind::documents:
-    case Kind::contender:
-    case Kind::search:
-      return generated_script(options);
     case Kind::pubsub:
       return options.client % 2 == 0 ? publisher_script(options) : subscriber_script(options);
+    default:
+      return generated_script(options);
   }
-  COTERIE_ASSERT(false);
-  return nullptr;
 }
 
 }  // namespace coterie::workload

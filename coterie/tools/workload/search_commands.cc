@@ -23,37 +23,10 @@ class SearchDraft {
     if (chosen >= 200) return of_vector_set_or_filter();
     if (chosen < 3) return {"FT.ALTER", index(), "SCHEMA", "ADD", "t", "AS", "u", "TAG"};
     if (chosen < 6) return {"FT.TAGVALS", index(), one_of({"t", "u"})};
-    if (chosen < 12)
-      return {
-          "FT.SEARCH",  index(), glued({one_of({"red", "reef"}), "|", one_of({"green", "blue"})}),
-          "DIALECT",    "2",     "NOCONTENT",
-          "WITHSCORES", "LIMIT", "0",
-          "3"};
+    if (chosen < 12) return query_by_score();
     if (chosen < 80) return query();
     if (chosen < 150) return write();
-    if (chosen < 158)
-      return {"FT.CREATE",
-              index(),
-              "PREFIX",
-              "1",
-              one_of({"item:", "item:a"}),
-              "SCHEMA",
-              "t",
-              "TAG",
-              "n",
-              "NUMERIC",
-              "w",
-              "TEXT",
-              "v",
-              "VECTOR",
-              "FLAT",
-              "6",
-              "TYPE",
-              "FLOAT32",
-              "DIM",
-              "2",
-              "DISTANCE_METRIC",
-              "L2"};
+    if (chosen < 158) return create();
     if (chosen < 160) return {"FT.DROPINDEX", index(), one_of({"", "DD"})};
     if (chosen < 166) return {"PEXPIRE", key(), number(200)};
     if (chosen < 174)
@@ -84,6 +57,19 @@ class SearchDraft {
     for (const size_t at : {0u, 4u})
       store_le(&bytes[at], std::bit_cast<uint32_t>(static_cast<float>(random_.between(500, 520))));
     return bytes;
+  }
+
+  Words create() {
+    Words words{"FT.CREATE", index(), "PREFIX", "1", one_of({"item:", "item:a"}), "SCHEMA"};
+    words.insert(words.end(), {"t", "TAG", "n", "NUMERIC", "w", "TEXT", "v", "VECTOR", "FLAT"});
+    words.insert(words.end(), {"6", "TYPE", "FLOAT32", "DIM", "2", "DISTANCE_METRIC", "L2"});
+    return words;
+  }
+
+  Words query_by_score() {
+    const std::string name = index();
+    const std::string any = glued({one_of({"red", "reef"}), "|", one_of({"green", "blue"})});
+    return {"FT.SEARCH", name, any, "DIALECT", "2", "NOCONTENT", "WITHSCORES", "LIMIT", "0", "3"};
   }
 
   Words write() {

@@ -51,10 +51,7 @@ class Streams final : public Conversation {
   }
 
   void broken_off() override {
-    if (!first_call_ns_) return;
-    Heard nothing;
-    nothing.called_ns = *first_call_ns_;
-    record(operation(nothing, {draft_.call}, {}));
+    if (first_call_ns_) record(operation({.called_ns = *first_call_ns_}, {draft_.call}, {}));
   }
 
   bool expects_error(std::string_view error) const override {

@@ -76,17 +76,14 @@ class Transfer final : public Conversation {
   }
 
   checker::Operation executed(const Heard& heard) {
-    Heard what = heard;
-    if (heard.outcome == checker::Outcome::ok && (heard.value.is_null() || heard.value.is_error()))
-      what.outcome = checker::Outcome::failed;
-    const checker::Value done = checker::Value::of(std::string("OK"));
-    return operation(
-        what,
-        {{"get", from_, {}},
-         {"get", to_, {}},
-         {"set", from_, {moved(held_from_, -1)}},
-         {"set", to_, {moved(held_to_, 1)}}},
-        checker::Value::of(std::vector<checker::Value>{held_from_, held_to_, done, done}));
+    const checker::Value done = checker::Value::of("OK");
+    const std::vector<checker::Value> results{held_from_, held_to_, done, done};
+    return operation(refusal_as_failure(heard),
+                     {{"get", from_, {}},
+                      {"get", to_, {}},
+                      {"set", from_, {moved(held_from_, -1)}},
+                      {"set", to_, {moved(held_to_, 1)}}},
+                     checker::Value::of(results));
   }
 
   Phase phase_ = Phase::watch;

@@ -56,21 +56,12 @@ class Sets final : public SingleCommand {
   Draft draw() override {
     const std::string key = fmt::format("{}{}", set_prefix, random().below(2));
     const std::string member = fmt::format("m{}", random().below(set_members));
-    switch (random().below(9)) {
-      case 6:
-      case 7:
-      case 8:
-        return draw_sorted(member);
-      case 0:
-      case 1:
-        return {{"SADD", key, member}, {"sadd", key, {member}}, as_text};
-      case 2:
-        return {{"SREM", key, member}, {"srem", key, {member}}, as_text};
-      case 3:
-        return {{"SMEMBERS", key}, {"smembers", key, {}}, as_list};
-      default:
-        return {{"SISMEMBER", key, member}, {"sismember", key, {member}}, as_text};
-    }
+    const uint64_t what = random().below(9);
+    if (what < 2) return {{"SADD", key, member}, {"sadd", key, {member}}, as_text};
+    if (what < 3) return {{"SREM", key, member}, {"srem", key, {member}}, as_text};
+    if (what < 4) return {{"SMEMBERS", key}, {"smembers", key, {}}, as_list};
+    if (what < 6) return {{"SISMEMBER", key, member}, {"sismember", key, {member}}, as_text};
+    return draw_sorted(member);
   }
 
  private:
@@ -78,17 +69,11 @@ class Sets final : public SingleCommand {
   Draft draw_sorted(const std::string& member) {
     const std::string key = fmt::format("{}{}", sorted_set_prefix, random().below(2));
     const std::string name = fmt::format("{}:{}", key, member);
-    switch (random().below(5)) {
-      case 0:
-      case 1: {
-        const std::string score = std::to_string(options().client * 1'000'000 + conversations());
-        return {{"ZADD", key, score, member}, {"set", name, {score}}, as_done};
-      }
-      case 2:
-        return {{"ZREM", key, member}, {"del", name, {}}, as_flag};
-      default:
-        return {{"ZSCORE", key, member}, {"get", name, {}}, as_text};
-    }
+    const uint64_t what = random().below(5);
+    const std::string score = std::to_string(options().client * 1'000'000 + conversations());
+    if (what < 2) return {{"ZADD", key, score, member}, {"set", name, {score}}, as_done};
+    if (what < 3) return {{"ZREM", key, member}, {"del", name, {}}, as_flag};
+    return {{"ZSCORE", key, member}, {"get", name, {}}, as_text};
   }
 };
 
@@ -100,19 +85,14 @@ class Hashes final : public SingleCommand {
   Draft draw() override {
     const std::string key = fmt::format("{}{}", hash_prefix, random().below(2));
     const std::string field = fmt::format("f{}", random().below(3));
-    switch (random().below(6)) {
-      case 0:
-      case 1: {
-        const std::string value = own_value();
-        return {{"HSET", key, field, value}, {"hset", key, {field, value}}, as_text};
-      }
-      case 2:
-        return {{"HDEL", key, field}, {"hdel", key, {field}}, as_text};
-      case 3:
-        return {{"HGETALL", key}, {"hgetall", key, {}}, as_list};
-      default:
-        return {{"HGET", key, field}, {"hget", key, {field}}, as_text};
+    const uint64_t what = random().below(6);
+    if (what < 2) {
+      const std::string value = own_value();
+      return {{"HSET", key, field, value}, {"hset", key, {field, value}}, as_text};
     }
+    if (what < 3) return {{"HDEL", key, field}, {"hdel", key, {field}}, as_text};
+    if (what < 4) return {{"HGETALL", key}, {"hgetall", key, {}}, as_list};
+    return {{"HGET", key, field}, {"hget", key, {field}}, as_text};
   }
 };
 

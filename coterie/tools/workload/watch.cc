@@ -41,7 +41,7 @@ class Watch final : public Conversation {
         phase_ = Phase::leave;
         return ok ? Words{"EXEC"} : Words();
       case Phase::leave:
-        record(operation(executed(heard), {{"incr", std::string(visits_key), {}}},
+        record(operation(refusal_as_failure(heard), {{"incr", std::string(visits_key), {}}},
                          count_of(heard.value)));
         phase_ = Phase::left;
         return ok && random().chance(0.7) ? Words{"DEL", std::string(guest)} : Words();
@@ -60,7 +60,7 @@ class Watch final : public Conversation {
         return ok ? Words{"EXEC"} : Words();
       case Phase::exec:
         // It changes nothing: of one that was refused there is nothing to say.
-        if (executed(heard).outcome == checker::Outcome::ok)
+        if (refusal_as_failure(heard).outcome == checker::Outcome::ok)
           record(operation(heard, {read}, visits_));
         return {};
     }
@@ -78,12 +78,6 @@ class Watch final : public Conversation {
  private:
   enum class Phase : uint8_t { enter, count, entered, leave, left, watch, read, multi, exec };
 
-  static Heard executed(const Heard& heard) {
-    Heard what = heard;
-    if (heard.outcome == checker::Outcome::ok && (heard.value.is_null() || heard.value.is_error()))
-      what.outcome = checker::Outcome::failed;
-    return what;
-  }
   // Of EXEC's [OK, count].
   static checker::Value count_of(const resp::Value& value) {
     return value.elements.size() == 2 ? as_text(value.elements[1]) : checker::Value();
