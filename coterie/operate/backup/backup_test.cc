@@ -42,9 +42,13 @@ TEST(Backups, RestForHalfOfTheTimeUnlessTheyAreFast) {
   EXPECT_NEAR(time_of(false) / time_of(true), 1.9, 0.2);
 }
 
-TEST(Backups, CostOnlyWhatHasChanged) {
-  SimulatedSource source(1);
+class BackupsOfOneNode : public ::testing::Test {
+ protected:
+  SimulatedSource source{1};
   MemoryStore store;
+};
+
+TEST_F(BackupsOfOneNode, CostOnlyWhatHasChanged) {
   for (int i = 0; i < 50; ++i) {
     std::string value;
     while (value.size() < 4'000) value += std::to_string(source.chance.next());
@@ -59,9 +63,7 @@ TEST(Backups, CostOnlyWhatHasChanged) {
   EXPECT_EQ(source.cluster.control(1).status().backups.last->ms / 100, second.head.until_ms / 100);
 }
 
-TEST(Backups, ReportAGapWhenTheLogIsCompacted) {
-  SimulatedSource source(1);
-  MemoryStore store;
+TEST_F(BackupsOfOneNode, ReportAGapWhenTheLogIsCompacted) {
   const int64_t first_ms = source.back_up(store)->head.until_ms;
   write_until_compaction(source);
   const BackupReport second = *source.back_up(store);
@@ -117,9 +119,7 @@ TEST(Backups, GoOnContinuouslyWithoutTheirNodeAndWithoutAGap) {
   EXPECT_TRUE(source.restores(store));
 }
 
-TEST(Backups, LeaveAChainThatIsMarkedAsDamaged) {
-  SimulatedSource source(1);
-  MemoryStore store;
+TEST_F(BackupsOfOneNode, LeaveAChainThatIsMarkedAsDamaged) {
   const Chain chain = chain_of_three_segments(source, store);
   source.stop_at = source.now() + seconds(70);
   source.cluster.simulation.after(seconds(2), [&] {
@@ -178,9 +178,7 @@ TEST(Backups, KeepTheirOrderWhenAClockGoesBack) {
 }
 
 // As when the image of a machine is put back.
-TEST(Backups, KeepTheirOrderWhenTheHistoryGoesBackWithTheClock) {
-  SimulatedSource source(1);
-  MemoryStore store;
+TEST_F(BackupsOfOneNode, KeepTheirOrderWhenTheHistoryGoesBackWithTheClock) {
   const auto directory = node::testing::back_up(source.cluster, 1);
   source.cluster.simulation.step_wall_clock(NodeId(1), seconds(3'600));
   source.cluster.fill(1, 30);
@@ -204,9 +202,7 @@ TEST(Backups, KeepTheirOrderWhenANewClusterHasAnEarlierClock) {
   EXPECT_NE(read_chains(store)->back().manifest->cluster, old_cluster);
 }
 
-TEST(Backups, NeedTheirKey) {
-  SimulatedSource source(1);
-  MemoryStore store;
+TEST_F(BackupsOfOneNode, NeedTheirKey) {
   const auto keys = keyring_of('a'), others = keyring_of('b');
   chain_of_three_segments(source, store, {.keys = keys});
   EXPECT_TRUE(source.restores(store, {}, keys.get()));
@@ -214,9 +210,7 @@ TEST(Backups, NeedTheirKey) {
   EXPECT_TRUE(says(problems_in(store, others.get()), "wrong key"));
 }
 
-TEST(Backups, ChangeTheirKeyOnlyOnPurpose) {
-  SimulatedSource source(1);
-  MemoryStore store;
+TEST_F(BackupsOfOneNode, ChangeTheirKeyOnlyOnPurpose) {
   const std::string chain = source.back_up(store, {.keys = keyring_of('a')})->head.chain;
   store.objects[next_chain_name(*read_chains(store), 0, 0) + "/snapshot"] = "interrupted";
   const auto before = store.objects;
@@ -231,9 +225,7 @@ TEST(Backups, ChangeTheirKeyOnlyOnPurpose) {
   EXPECT_FALSE(source.back_up(store, {.may_change_key = true})->encrypted);
 }
 
-TEST(Backups, TakeANewKeyWithoutAGapAndNoWrongOne) {
-  SimulatedSource source(1);
-  MemoryStore store;
+TEST_F(BackupsOfOneNode, TakeANewKeyWithoutAGapAndNoWrongOne) {
   SharedKeys in_file = keyring_of('a');
   const auto put_in_file = [&](Duration later, const SharedKeys& keys, bool reload) {
     source.cluster.simulation.after(later, [&, keys, reload] {
@@ -302,9 +294,7 @@ TEST(Backups, GoOnAfterFailuresThatPass) {
   }));
 }
 
-TEST(Backups, ListOnlyTheChainThatTheyContinue) {
-  SimulatedSource source(1);
-  MemoryStore store;
+TEST_F(BackupsOfOneNode, ListOnlyTheChainThatTheyContinue) {
   const PartHeader old = source.back_up(store)->head;
   ASSERT_TRUE(source.back_up(store, {.full = true}));
   for (uint64_t i = 1; i <= 100; ++i) store.objects[segment_name(old.chain, Index(i), Index(i))];
@@ -312,9 +302,7 @@ TEST(Backups, ListOnlyTheChainThatTheyContinue) {
   EXPECT_EQ(source.back_up(store, {.full = true, .retain = seconds(3'600)})->snapshots, 1u);
 }
 
-TEST(Backups, KeepTheChainThatReachesFurthest) {
-  SimulatedSource source(1);
-  MemoryStore store;
+TEST_F(BackupsOfOneNode, KeepTheChainThatReachesFurthest) {
   ASSERT_TRUE(source.back_up(store));
   MemoryStore of_second_backup = store;
   ASSERT_TRUE(source.back_up(of_second_backup, {.full = true}));
@@ -325,9 +313,7 @@ TEST(Backups, KeepTheChainThatReachesFurthest) {
   EXPECT_TRUE(source.restores(store));
 }
 
-TEST(Backups, ShowWhereACommandStands) {
-  SimulatedSource source(1);
-  MemoryStore store;
+TEST_F(BackupsOfOneNode, ShowWhereACommandStands) {
   ASSERT_TRUE(source.back_up(store));
   ASSERT_NE(source.cluster.ask(1, {"del", "a", "b"}), NodeCluster::no_answer);
   ASSERT_NE(source.cluster.ask(1, {"once", "client", "1", "FlushAll"}), NodeCluster::no_answer);
@@ -376,9 +362,7 @@ TEST(BackupReaders, LetGoOfTheKeysThatTheyHaveSent) {
   EXPECT_EQ(before, after);
 }
 
-TEST(Backups, BeginAgainWhenTheNodeWasShortOfMemory) {
-  SimulatedSource source(1);
-  MemoryStore store;
+TEST_F(BackupsOfOneNode, BeginAgainWhenTheNodeWasShortOfMemory) {
   source.cluster.fill(1, 50);
   ASSERT_TRUE(source.back_up(store));
   node::Replica& replica = *node::inspect(source.cluster.control(1));

@@ -2,7 +2,6 @@
 // has committed.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <set>
 #include <string>
@@ -15,10 +14,10 @@
 #include "coterie/operate/backup/memory_store_for_test.h"
 #include "coterie/operate/backup/replay.h"
 #include "coterie/operate/backup/retention.h"
+#include "coterie/operate/backup/sharded_source_for_test.h"
 #include "coterie/operate/backup/shipper.h"
 #include "coterie/server/encryption/cryptography.h"
 #include "coterie/server/host/testing/restore_test_util.h"
-#include "coterie/server/state/commands/admin/backup_times.h"
 
 namespace coterie::backup::testing {
 
@@ -27,7 +26,7 @@ using ::testing::AssertionResult;
 using ::testing::AssertionSuccess;
 
 // Virtual time passes while the backup waits for a reply.
-class SimulatedLink final : public Link {
+class SimulatedLink final : public InProcessLink {
  public:
   SimulatedLink(NodeCluster& cluster, uint64_t id, uint64_t reader)
       : cluster_(cluster),
@@ -41,23 +40,12 @@ class SimulatedLink final : public Link {
     });
   }
 
-  Result<void> send(std::span<const std::string_view> words) override {
-    requests_.emplace_back(words.begin() + 2, words.end());
-    return {};
-  }
-  Result<resp::Value> receive(Duration /*patience*/) override {
-    // A connection answers STATUS and CONTINUOUS, and there is none here.
-    if (requests_.front().empty() || requests_.front()[0] == "CONTINUOUS") {
-      requests_.pop_front();
-      return resp::Value{resp::Value::Kind::error, 0, "NOPERM", {}};
-    }
-    if (requests_.front()[0] == "PROTECTION") return requests_.pop_front(), resp::Value();
+ private:
+  Result<resp::Value> answer(const std::vector<std::string>& words) override {
     const auto ticket = std::make_shared<node::Ticket>(0);
-    const auto ask = [&cluster = cluster_, id = id_, reader = reader_, ticket,
-                      words = requests_.front()] {
+    const auto ask = [&cluster = cluster_, id = id_, reader = reader_, ticket, words] {
       *ticket = submit(cluster.node(id), reader, words);
     };
-    requests_.pop_front();
     const auto ended = [&] { return !is_open() || cluster_.at(id_)->replies.contains(*ticket); };
     if (!is_open() || !cluster_.simulation.poke(NodeId(id_), ask) || !cluster_.run_until(ended) ||
         !is_open())
@@ -68,17 +56,6 @@ class SimulatedLink final : public Link {
     return **parser.next();
   }
 
- private:
-  static node::Ticket submit(node::Node& node, uint64_t reader,
-                             const std::vector<std::string>& words) {
-    using Kind = node::BackupRequest::Kind;
-    if (words[0] == "LOG")
-      return node.read_backup(reader, {Kind::log, Index(std::stoull(words[1]))});
-    if (words[0] != "RECORD")
-      return node.read_backup(reader, {words[0] == "NEXT" ? Kind::next : Kind::snapshot});
-    const std::string_view args[] = {words[1], words[2]};
-    return node.control().write(*state::command_by_number(state::record_backup_number), 0, args);
-  }
   bool is_open() {
     const node::Replica* replica = cluster_.replica(id_);
     return replica != nullptr && replica->raft().incarnation() == incarnation_;
@@ -86,7 +63,6 @@ class SimulatedLink final : public Link {
 
   NodeCluster& cluster_;
   uint64_t id_, reader_, incarnation_;
-  std::deque<std::vector<std::string>> requests_;
 };
 
 // A node of another cluster, which answers every request with its identity.

@@ -124,9 +124,8 @@ void MergedGroups::complete_feeds(state::StateData& all) {
   for (auto& [feed, step] : uncollected_) {
     step.epoch = all.last_feed_epoch;
     if (step.after_loss) step.chunks.clear();
-    std::stable_sort(step.chunks.begin(), step.chunks.end(), [](const auto& a, const auto& b) {
-      return std::tie(a.clock, a.origin) < std::tie(b.clock, b.origin);
-    });
+    std::ranges::stable_sort(step.chunks, {},
+                             [](const auto& one) { return std::tie(one.clock, one.origin); });
     state::FeedWriter(all, effects, pushed).append_collected(step);
   }
 }

@@ -94,90 +94,98 @@ struct NewDirectory::Impl final : world::Process {
   }
   Result<void> remove(std::string_view name) { return await(store::removal(world->disk(), name)); }
 
-  Result<void> clear();
+  Result<void> clear() {
+    while (!world->disk_idle()) world->turn(disk_look_interval);
+    std::vector<std::string> names;
+    std::error_code error;
+    for (std::filesystem::directory_iterator entry(path, error), end; !error && entry != end;
+         entry.increment(error))
+      names.push_back(entry->path().filename());
+    for (const std::string& name : names) {
+      if (is_file_of_log(name)) COTERIE_CHECK(remove(name));
+    }
+    return {};
+  }
+
   Result<void> write_snapshot(world::Disk& disk, const state::State& state,
                               const raft::Membership& members, const store::Keyring* keys,
-                              const std::function<void(uint64_t)>& progress);
+                              const std::function<void(uint64_t)>& progress) {
+    const node::SnapshotHeader header{members, state.now_ms()};
+    store::SnapshotWriter writer(disk,
+                                 {state.applied(), state.applied_term(), to_wire(header).text()},
+                                 store::snapshot_body_bytes_max, keys);
+    state::SnapshotSource source(state);
+    while (!writer.failed()) {
+      if (!writer.ready()) {
+        world->turn(disk_look_interval);
+        continue;
+      }
+      auto piece = source.next(restored_piece_bytes);
+      if (!piece) break;
+      writer.append(*std::move(piece));
+      progress(writer.body_bytes());
+    }
+    return await([&](world::Disk::Done done) {
+      writer.finish([done = std::move(done)](const Result<store::SnapshotFile>& file) {
+        done(file ? Result<void>() : Result<void>(std::unexpected(file.error())));
+      });
+    });
+  }
+
   Result<void> write(world::Disk& disk, const state::State& state,
                      const store::ReplicaIdentity& identity, const raft::Membership& members,
                      const std::shared_ptr<const store::Keyring>& keys,
-                     const std::function<void(uint64_t)>& progress);
+                     const std::function<void(uint64_t)>& progress) {
+    std::optional<Error> failure;
+    store::Log log(
+        disk, {.keys = keys, .restoring = true}, [](uint64_t) {},
+        [&failure](Error error) { failure = std::move(error); });
+    COTERIE_CHECK(log.open());
+    COTERIE_CHECK(
+        await([&](world::Disk::Done done) { log.write_identity(identity, std::move(done)); }));
+    COTERIE_CHECK(write_snapshot(disk, state, members, keys.get(), progress));
+    log.reset(state.applied().next());
+    log.write(1, HardState{state.applied_term().next(), {}, false}, {});
+    bool closing = false, closed = false;
+    while (!closed) {
+      log.flush(world->now());
+      if (failure) return std::unexpected(*failure);
+      if (log.full()) return fail(Fault::no_space, "the disk is full");
+      if (log.durable_number() == 1 && !std::exchange(closing, true))
+        log.close([&closed] { closed = true; });
+      world->turn(disk_look_interval);
+    }
+    return {};
+  }
 
   Result<void> write_replica(world::Disk& disk, ClusterId cluster, const state::State& state,
                              NodeId node, const std::shared_ptr<const store::Keyring>& keys,
-                             const std::function<void(uint64_t)>& progress);
-  Result<void> clear_if_failed(const Result<void>& done);
+                             const std::function<void(uint64_t)>& progress) {
+    store::ReplicaIdentity identity;
+    identity.node = node;
+    identity.cluster = cluster;
+    identity.replica.high = world->entropy();
+    identity.replica.low = world->entropy();
+    node::BootstrapRecord record;
+    record.cluster = cluster;
+    record.membership.members = {{node, identity.replica, true}};
+    identity.bootstrap = to_wire(record).text();
+    return clear_if_failed(write(disk, state, identity, record.membership, keys, progress));
+  }
+
+  Result<void> clear_if_failed(const Result<void>& done) {
+    if (done) return {};
+    (void)clear();  // the next restore would do it too
+    const bool full = done.error().fault == Fault::no_space;
+    return fail(done.error().fault,
+                fmt::format("{} cannot be written: {}{}", readable(path), done.error().message,
+                            full ? ". Free some space there, and run the restore again" : ""));
+  }
 
   std::string path;
   std::unique_ptr<world::NetWorld> world;
   std::list<shard::GroupFiles> groups;
 };
-
-Result<void> NewDirectory::Impl::clear() {
-  while (!world->disk_idle()) world->turn(disk_look_interval);
-  std::vector<std::string> names;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry(path, error), end; !error && entry != end;
-       entry.increment(error))
-    names.push_back(entry->path().filename());
-  for (const std::string& name : names) {
-    if (is_file_of_log(name)) COTERIE_CHECK(remove(name));
-  }
-  return {};
-}
-
-Result<void> NewDirectory::Impl::write_snapshot(world::Disk& disk, const state::State& state,
-                                                const raft::Membership& members,
-                                                const store::Keyring* keys,
-                                                const std::function<void(uint64_t)>& progress) {
-  const node::SnapshotHeader header{members, state.now_ms()};
-  store::SnapshotWriter writer(disk,
-                               {state.applied(), state.applied_term(), to_wire(header).text()},
-                               store::snapshot_body_bytes_max, keys);
-  state::SnapshotSource source(state);
-  while (!writer.failed()) {
-    if (!writer.ready()) {
-      world->turn(disk_look_interval);
-      continue;
-    }
-    auto piece = source.next(restored_piece_bytes);
-    if (!piece) break;
-    writer.append(*std::move(piece));
-    progress(writer.body_bytes());
-  }
-  return await([&](world::Disk::Done done) {
-    writer.finish([done = std::move(done)](const Result<store::SnapshotFile>& file) {
-      done(file ? Result<void>() : Result<void>(std::unexpected(file.error())));
-    });
-  });
-}
-
-Result<void> NewDirectory::Impl::write(world::Disk& disk, const state::State& state,
-                                       const store::ReplicaIdentity& identity,
-                                       const raft::Membership& members,
-                                       const std::shared_ptr<const store::Keyring>& keys,
-                                       const std::function<void(uint64_t)>& progress) {
-  std::optional<Error> failure;
-  store::Log log(
-      disk, {.keys = keys, .restoring = true}, [](uint64_t) {},
-      [&failure](Error error) { failure = std::move(error); });
-  COTERIE_CHECK(log.open());
-  COTERIE_CHECK(
-      await([&](world::Disk::Done done) { log.write_identity(identity, std::move(done)); }));
-  COTERIE_CHECK(write_snapshot(disk, state, members, keys.get(), progress));
-  log.reset(state.applied().next());
-  log.write(1, HardState{state.applied_term().next(), {}, false}, {});
-  bool closing = false, closed = false;
-  while (!closed) {
-    log.flush(world->now());
-    if (failure) return std::unexpected(*failure);
-    if (log.full()) return fail(Fault::no_space, "the disk is full");
-    if (log.durable_number() == 1 && !std::exchange(closing, true))
-      log.close([&closed] { closed = true; });
-    world->turn(disk_look_interval);
-  }
-  return {};
-}
 
 NewDirectory::NewDirectory(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 NewDirectory::NewDirectory(NewDirectory&&) noexcept = default;
@@ -219,31 +227,6 @@ Result<NewDirectory> NewDirectory::claim(const std::string& path) {
   if (!marked && marked.error().fault != Fault::refused) return std::unexpected(marked.error());
   COTERIE_CHECK(impl->clear());
   return NewDirectory(std::move(impl));
-}
-
-Result<void> NewDirectory::Impl::write_replica(world::Disk& disk, ClusterId cluster,
-                                               const state::State& state, NodeId node,
-                                               const std::shared_ptr<const store::Keyring>& keys,
-                                               const std::function<void(uint64_t)>& progress) {
-  store::ReplicaIdentity identity;
-  identity.node = node;
-  identity.cluster = cluster;
-  identity.replica.high = world->entropy();
-  identity.replica.low = world->entropy();
-  node::BootstrapRecord record;
-  record.cluster = cluster;
-  record.membership.members = {{node, identity.replica, true}};
-  identity.bootstrap = to_wire(record).text();
-  return clear_if_failed(write(disk, state, identity, record.membership, keys, progress));
-}
-
-Result<void> NewDirectory::Impl::clear_if_failed(const Result<void>& done) {
-  if (done) return {};
-  (void)clear();  // the next restore would do it too
-  const bool full = done.error().fault == Fault::no_space;
-  return fail(done.error().fault,
-              fmt::format("{} cannot be written: {}{}", readable(path), done.error().message,
-                          full ? ". Free some space there, and run the restore again" : ""));
 }
 
 Result<void> NewDirectory::add_group(GroupId group, ClusterId identity, const state::State& state,

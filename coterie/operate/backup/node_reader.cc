@@ -63,11 +63,6 @@ Result<resp::Value> NodeReader::any_reply(Duration patience) {
   return value;
 }
 
-Result<resp::Value> NodeReader::reply() {
-  COTERIE_TRY(value, any_reply(piece_patience));
-  return unless_error(std::move(value));
-}
-
 Result<resp::Value> NodeReader::unless_error(resp::Value value) {
   if (!value.is_error()) return value;
   const std::string text = readable(value.text);
@@ -172,7 +167,8 @@ Result<Piece> NodeReader::next() {
 Result<void> NodeReader::record(bool verified, int64_t until_ms) {
   COTERIE_CHECK(send(
       {"COTERIE", "BACKUP", "RECORD", verified ? "VERIFIED" : "TAKEN", std::to_string(until_ms)}));
-  COTERIE_CHECK(reply());
+  COTERIE_TRY(any, any_reply(piece_patience));
+  COTERIE_CHECK(unless_error(std::move(any)));
   return {};
 }
 

@@ -89,7 +89,6 @@ class NodeReader {
   Result<Piece> piece_in(resp::Value reply);
   Result<resp::Value> any_reply(Duration patience);  // an error reply is a value
   Result<resp::Value> unless_error(resp::Value value);
-  Result<resp::Value> reply();
   std::unexpected<Error> failure(Fault fault, std::string_view why);
 
   std::unique_ptr<Link> link_;

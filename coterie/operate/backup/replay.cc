@@ -126,8 +126,7 @@ Result<void> ChainReplay::take(GroupId group, state::State state) {
   if (state.applied() != own.manifest->position.index)
     return fail(Fault::corrupt, "it holds the state at another entry than its header says");
   const LogPosition& goal = goals_.at(group);
-  Moment end;
-  end.index = goal.index;
+  const Moment end{.index = goal.index};
   COTERIE_TRY(log, apply_log(store_, own, end, false, reading_, state, followed_part(group)));
   if (group == state::control_group) followed_from_ms_ = log.followed_from_ms;
   note(log);

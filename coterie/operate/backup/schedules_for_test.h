@@ -144,7 +144,7 @@ inline AssertionResult histories_are_not_mixed() {
   if (source.back_up(store)->snapshots != 1) return AssertionFailure() << "the chain was continued";
   EXPECT_EQ(source.back_up(of_other_history)->snapshots, 0u);
   mixed.objects.merge(of_other_history.objects);
-  if (problems_in(mixed).find("another history") == std::string::npos)
+  if (!says(problems_in(mixed), "another history"))
     return AssertionFailure() << "a segment of another history is taken";
   return source.restores(store);
 }
@@ -173,7 +173,7 @@ inline AssertionResult each_missing_part_is_named() {
         segment == chain.segments.end()
             ? name + " is missing"
             : fmt::format("entries {} to {} is missing", segment->first, segment->last);
-    if (problems_in(store).find(expected) == std::string::npos || source.restores(store))
+    if (!says(problems_in(store), expected) || source.restores(store))
       return AssertionFailure() << name << " is not missed";
     if (segment == chain.segments.end()) continue;
     if (auto before = source.restores(store, {.index = segment->first.previous()}); !before)
@@ -197,8 +197,7 @@ inline AssertionResult other_data_than_the_nodes_are_noticed() {
     EXPECT_TRUE(writer.add(frame->kind, bytes));
   }
   EXPECT_TRUE(writer.finish());
-  if (problems_in(store).find("differ from those that the node had") != std::string::npos)
-    return AssertionSuccess();
+  if (says(problems_in(store), "differ from those that the node had")) return AssertionSuccess();
   return AssertionFailure() << "the digests are not compared";
 }
 

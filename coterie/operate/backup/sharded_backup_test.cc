@@ -37,6 +37,12 @@ uint64_t number_in(const state::State& state, std::string_view command, std::str
   return std::stoull(reply.substr(1));
 }
 
+uint64_t coins_in(const state::State& state) {
+  uint64_t coins = 0;
+  for (uint64_t i = 0; i < bank_accounts; ++i) coins += number_in(state, "llen", account_name(i));
+  return coins;
+}
+
 // Clients that move coins between lists without a pause, and one that counts with ONCE.
 class Bank {
  public:
@@ -96,12 +102,9 @@ void back_up_while_coins_and_slots_move(uint64_t seed) {
     const Result<Replayed> restored = back_up_and_load(source, store);
     ASSERT_TRUE(restored) << restored.error().message;
     const state::StateData& data = restored->state.data();
-    uint64_t coins = 0;
-    for (uint64_t i = 0; i < bank_accounts; ++i) {
-      coins += number_in(restored->state, "llen", account_name(i));
+    for (uint64_t i = 0; i < bank_accounts; ++i)
       EXPECT_LE(data.keyspace.revision(0, state::KeyPlace(account_name(i)), 0), data.revision);
-    }
-    ASSERT_EQ(coins, bank_accounts * coins_each) << "round " << round;
+    ASSERT_EQ(coins_in(restored->state), bank_accounts * coins_each) << "round " << round;
     const uint64_t count = number_in(restored->state, "llen", "count");
     EXPECT_GE(count, acknowledged);
     state::OnceTable once = data.once;
@@ -297,11 +300,6 @@ class ShardedChain : public ::testing::Test {
     return replay(store, chosen, moment, reading);
   }
   static Moment at_index(Index index) { return *read_moment(fmt::format("index:{}", index)); }
-  static uint64_t coins_in(const state::State& state) {
-    uint64_t coins = 0;
-    for (uint64_t i = 0; i < bank_accounts; ++i) coins += number_in(state, "llen", account_name(i));
-    return coins;
-  }
 
   ShardedSource source{4, 5};
   Bank bank{source};
@@ -369,8 +367,7 @@ TEST_F(ShardedChain, FindsAMistakeAndNamesDamage) {
   const Result<Findings> findings = find_command(store, *read_chains(store), {"del", "{a}"}, {});
   ASSERT_EQ(findings->count, 1u);
   const LogPosition mistake = findings->newest[0].position;
-  Moment earlier;
-  earlier.time_ms = mistake.stamp_ms - 1;
+  const Moment earlier{.time_ms = mistake.stamp_ms - 1};
   for (const Moment& moment : {at_index(mistake.index.previous()), earlier})
     EXPECT_EQ(restore(moment)->keys(), bank_accounts + 2);
   EXPECT_EQ(restore({})->keys(), bank_accounts);
