@@ -28,6 +28,11 @@ class Meter {
     cluster.send(client, pipeline);
     receive(client);
   }
+  std::vector<Client> connect_thirty() {
+    std::vector<Client> clients(30);
+    for (uint32_t i = 0; i < clients.size(); ++i) clients[i] = cluster.connect(1 + i % 3);
+    return clients;
+  }
   void receive(Client client) {
     if (const resp::Value reply = cluster.receive(client); reply.is_error()) error_ = reply.text;
   }
@@ -116,8 +121,7 @@ void measure_shared_keys(Meter& meter) {
   meter.measure(
       "30 pipelined scripts with two keys each", meter.leader,
       repeated(30, [](const auto& number) { return script_on("a" + number, "b" + number); }));
-  std::vector<Meter::Client> clients(30);
-  for (uint32_t i = 0; i < clients.size(); ++i) clients[i] = meter.cluster.connect(1 + i % 3);
+  const auto clients = meter.connect_thirty();
   meter.measure("30 clients each send a `MULTI` with one shared key", [&] {
     for (const Meter::Client client : clients) {
       meter.cluster.send(
@@ -132,8 +136,7 @@ void measure_backlog(Meter& meter, const std::string& urgent, const std::string&
   Words push{"RPUSH", usual};
   push.resize(2'000, text(100));
   meter.ask(meter.leader, {push});
-  std::vector<Meter::Client> workers(30);
-  for (uint32_t i = 0; i < workers.size(); ++i) workers[i] = meter.cluster.connect(1 + i % 3);
+  const auto workers = meter.connect_thirty();
   for (uint32_t i = 0; i < 3; ++i) meter.ask(workers[i], {pop});  // each node learns of the backlog
   meter.measure("30 workers each send `BLPOP` on two groups, with a backlog in the second", [&] {
     for (const Meter::Client worker : workers) meter.cluster.send(worker, {pop});
@@ -143,8 +146,7 @@ void measure_backlog(Meter& meter, const std::string& urgent, const std::string&
 
 // The nodes take turns at these keys.
 void measure_turns(Meter& meter, const std::string& first, const std::string& second) {
-  std::vector<Meter::Client> clients(30);
-  for (uint32_t i = 0; i < clients.size(); ++i) clients[i] = meter.cluster.connect(1 + i % 3);
+  const auto clients = meter.connect_thirty();
   meter.measure("30 clients each run a script with one shared key", [&] {
     for (const Meter::Client client : clients)
       meter.cluster.send(client, {script_on("hits", fmt::format("own{}", client))});
@@ -158,14 +160,19 @@ void measure_turns(Meter& meter, const std::string& first, const std::string& se
   });
 }
 
-void measure_local_watch(Meter& meter, Meter::Client client, const std::string& key,
-                         const std::string& place) {
-  meter.ask(client, {{"CONFIG", "SET", "local-watch", "yes"}});
-  meter.measure("`WATCH`, `GET`, `EXEC` with `local-watch`" + place, [&] {
+void measure_watch(Meter& meter, Meter::Client client, const std::string& key,
+                   const std::string& suffix) {
+  meter.measure("`WATCH`, `GET`, `EXEC`" + suffix, [&] {
     meter.ask(client, {{"WATCH", key}});
     meter.ask(client, {{"GET", key}});
     meter.ask(client, {{"MULTI"}, {"INCR", key}, {"EXEC"}});
   });
+}
+
+void measure_local_watch(Meter& meter, Meter::Client client, const std::string& key,
+                         const std::string& place) {
+  meter.ask(client, {{"CONFIG", "SET", "local-watch", "yes"}});
+  measure_watch(meter, client, key, " with `local-watch`" + place);
   meter.ask(client, {{"CONFIG", "SET", "local-watch", "no"}});
 }
 
@@ -208,11 +215,7 @@ void measure_plain(Meter& meter) {
     meter.ask(client, {{"SCRIPT", "LOAD", reader}});
     measure("a script with `no-writes`", {{"EVAL", reader, "1", "a"}});
     measure("`PUBLISH`", {{"PUBLISH", "news", text(100)}});
-    meter.measure(std::string("`WATCH`, `GET`, `EXEC`") + place, [&, at = client] {
-      meter.ask(at, {{"WATCH", "a"}});
-      meter.ask(at, {{"GET", "a"}});
-      meter.ask(at, {{"MULTI"}, {"INCR", "a"}, {"EXEC"}});
-    });
+    measure_watch(meter, client, "a", place);
     measure_local_watch(meter, client, "a", place);
     meter.measure(
         std::string("`RPUSH` that wakes a `BLPOP` at another node") + place,

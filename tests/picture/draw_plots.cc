@@ -1,5 +1,5 @@
 // Writes a page with every plot of coterie/tools/picture/plot/test_plots.h as a page of the labs has
-// them, for test_plots.py:   draw_plots PATH
+// them, for test_plots.py:   draw_plots KIND PATH   (any KIND gives this one page)
 #include <fstream>
 
 #include "coterie/tools/picture/plot/svg.h"
@@ -7,8 +7,8 @@
 
 int main(int count, char** arguments) {
   using namespace coterie::picture;
-  if (count != 2) return 2;
-  std::ofstream page(arguments[1], std::ios::binary);
+  if (count != 3) return 2;
+  std::ofstream page(arguments[2], std::ios::binary);
   page << "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n"
        << "<meta name=\"viewport\" content=\"width=device-width\">\n<title>Plots</title>\n<style>"
        << plot_style() << "\nhtml { color-scheme: light dark; }\n"

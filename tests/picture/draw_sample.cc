@@ -52,9 +52,7 @@ Run hostile_run() {
 }
 
 Run history_alone() {
-  SampleOptions options;
-  options.clients = 6;
-  const Run whole = sample_run(options);
+  const Run whole = sample_run({.clients = 6});
   checker::History history;
   for (const ClientOperation& one : whole.operations) history.push_back(one.operation);
   Run run = run_of(history);
@@ -64,19 +62,13 @@ Run history_alone() {
 }
 
 Run run_named(const std::string& kind) {
-  SampleOptions options;
-  if (kind == "failure") return sample_run(options);
+  if (kind == "failure") return sample_run({});
   if (kind == "history") return history_alone();
   if (kind == "hostile") return hostile_run();
-  if (kind == "quiet") {
-    options.faults = options.falsify = false;
-    return sample_run(options);
-  }
-  options.nodes = 5;  // large: more than fits
-  options.clients = 20;
-  options.duration_ns = 20'000'000'000;
-  options.pause_mean_ns = 20'000'000;
-  return sample_run(options);
+  if (kind == "quiet") return sample_run({.faults = false, .falsify = false});
+  // Large: more than fits.
+  return sample_run(
+      {.nodes = 5, .clients = 20, .duration_ns = 20'000'000'000, .pause_mean_ns = 20'000'000});
 }
 
 // Where the violated operations are, told without the page's own data.

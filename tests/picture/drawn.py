@@ -1,7 +1,9 @@
 """Pages that one of our programs draws, one of each kind, in a browser."""
 
 import os
+import shutil
 import subprocess
+import sys
 import unittest
 
 from browser import Browser
@@ -35,3 +37,10 @@ class DrawnPages(unittest.TestCase):
         page = self.browser.page(self.path(kind), *size, dark=dark, fragment=fragment)
         self.addCleanup(page.close)
         return page
+
+
+def main():
+    if shutil.which("chromium") is None:
+        print("SKIPPED: Debian's chromium is not installed; `./dev test --tier browser` installs it", file=sys.stderr)
+        sys.exit(77)
+    unittest.main(argv=[sys.argv[0]] + sys.argv[3:])

@@ -6,11 +6,9 @@ the causal past, nothing overflows, and no text of the data becomes more than te
 
 import json
 import os
-import shutil
 import sys
-import unittest
 
-from drawn import SIZES, DrawnPages
+from drawn import SIZES, DrawnPages, main
 from looks import CONTRAST, OVERLAPS
 
 DRAW, FOLDER = sys.argv[1:3]
@@ -248,7 +246,4 @@ class Pages(DrawnPages):
 
 
 if __name__ == "__main__":
-    if shutil.which("chromium") is None:
-        print("SKIPPED: Debian's chromium is not installed; `./dev test --tier browser` installs it", file=sys.stderr)
-        sys.exit(77)
-    unittest.main(argv=[sys.argv[0]] + sys.argv[3:])
+    main()

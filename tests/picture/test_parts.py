@@ -4,11 +4,9 @@
 """
 
 import os
-import shutil
 import sys
-import unittest
 
-from drawn import SIZES, DrawnPages
+from drawn import SIZES, DrawnPages, main
 from looks import CONTRAST, OVERLAPS, SMALL
 
 DRAW, FOLDER = sys.argv[1:3]
@@ -224,7 +222,4 @@ class Parts(DrawnPages):
 
 
 if __name__ == "__main__":
-    if shutil.which("chromium") is None:
-        print("SKIPPED: Debian's chromium is not installed; `./dev test --tier browser` installs it", file=sys.stderr)
-        sys.exit(77)
-    unittest.main(argv=[sys.argv[0]] + sys.argv[3:])
+    main()

@@ -5,15 +5,11 @@
 
 import os
 import re
-import shutil
-import subprocess
 import sys
-import unittest
 
-from browser import Browser
+from drawn import DrawnPages, main
 
 DRAW, FOLDER = sys.argv[1:3]
-PAGE = os.path.join(FOLDER, "plots.html")
 SIZES = ((1280, 800), (768, 1024), (390, 844), (320, 568))
 
 # Of each figure the one picture that is shown.
@@ -55,28 +51,14 @@ WEAK = """(() => {
 })()""" % SHOWN
 
 
-class Plots(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        os.makedirs(FOLDER, exist_ok=True)
-        subprocess.run([DRAW, PAGE], check=True, timeout=60)
-        cls.browser = Browser()
-        cls.browser.__enter__()
-
-    @classmethod
-    def tearDownClass(cls):
-        cls.browser.__exit__()
-
-    def open(self, size=SIZES[0], dark=False):
-        page = self.browser.page(PAGE, *size, dark=dark)
-        self.addCleanup(page.close)
-        return page
+class Plots(DrawnPages):
+    program, folder, kinds = DRAW, FOLDER, ("plots",)
 
     def test_everything_can_be_read_at_every_width(self):
         for size in SIZES:
             for dark in (False, True):
                 with self.subTest(size=size, dark=dark):
-                    page = self.open(size, dark)
+                    page = self.open("plots", size, dark)
                     self.assertEqual(page.complaints(), [])
                     self.assertLessEqual(page.run("document.documentElement.scrollWidth"), size[0])
                     self.assertEqual(page.run(MISPLACED), [])
@@ -86,7 +68,7 @@ class Plots(unittest.TestCase):
     def test_one_of_two_pictures_is_shown_and_its_text_is_not_small(self):
         for size in SIZES:
             with self.subTest(size=size):
-                shown = self.open(size).run(
+                shown = self.open("plots", size).run(
                     f"{SHOWN}.map(s => [s.length, s[0].classList[1], 12 * s[0].getBoundingClientRect().width / s[0].viewBox.baseVal.width])")
                 for count, name, text_px in shown:
                     self.assertEqual((count, name), (1, "narrow" if size[0] < 600 else "wide"))
@@ -94,7 +76,7 @@ class Plots(unittest.TestCase):
 
     def test_the_root_may_choose_the_theme(self):
         colour = "getComputedStyle(document.querySelector('.p-title')).fill"
-        pages = {"light": self.open(), "dark": self.open(dark=True)}
+        pages = {"light": self.open("plots"), "dark": self.open("plots", dark=True)}
         own = {theme: page.run(colour) for theme, page in pages.items()}
         self.assertNotEqual(own["light"], own["dark"])
         for page in pages.values():
@@ -103,7 +85,7 @@ class Plots(unittest.TestCase):
                 self.assertEqual(page.run(colour), own[theme])
 
     def test_who_does_not_see_it_is_told_finding_and_data(self):
-        page = self.open()
+        page = self.open("plots")
         tree = page.call("Accessibility.getFullAXTree")["nodes"]
         pictures = [n for n in tree if n.get("role", {}).get("value") in ("image", "img") and not n.get("ignored")]
         self.assertEqual(len(pictures), page.run("document.querySelectorAll('.plots').length"))
@@ -111,7 +93,7 @@ class Plots(unittest.TestCase):
         self.assertRegex(pictures[0]["description"]["value"], r"availability from [\d.]+ to 100 %, over replicas from 1 to 7\. Shown: measured")
 
     def test_the_seconds_of_an_axis_are_where_it_says(self):
-        ticks = self.open().run("""(() => {
+        ticks = self.open("plots").run("""(() => {
           const svg = document.querySelector('#terms .wide'), d = svg.dataset;
           return [...svg.querySelectorAll('text[text-anchor=middle]')].filter(t => /^\\d+$/.test(t.textContent)).map(t =>
             [+t.getAttribute('x'), +d.left + (t.textContent - d.x0) / (d.x1 - d.x0) * (d.right - d.left)]);
@@ -121,14 +103,11 @@ class Plots(unittest.TestCase):
             self.assertAlmostEqual(drawn, told, delta=0.2)
 
     def test_hostile_texts_stay_texts(self):
-        page = self.open()
+        page = self.open("plots")
         self.assertEqual(page.run("document.title"), "Plots")
         self.assertEqual(page.run("document.querySelectorAll('script, img, a, b, i').length"), 0)
         self.assertTrue(re.match(r"</svg><script>", page.run("document.querySelector('#hostile .p-title').textContent")))
 
 
 if __name__ == "__main__":
-    if shutil.which("chromium") is None:
-        print("SKIPPED: Debian's chromium is not installed; `./dev test --tier browser` installs it", file=sys.stderr)
-        sys.exit(77)
-    unittest.main(argv=[sys.argv[0]] + sys.argv[3:])
+    main()

@@ -36,10 +36,7 @@ class ProxyTest : public testing::Test {
   }
 
   Both connect() const {
-    Both both;
-    both.dialler = os::TestSocket::connect(port_);
-    both.target = listener_.accept();
-    return both;
+    return {.dialler = os::TestSocket::connect(port_), .target = listener_.accept()};
   }
 
   // From sending at one side to its arrival at the other.
@@ -161,12 +158,10 @@ TEST_F(ProxyTest, ResetsWhoDialsATargetThatIsNotThere) {
 }
 
 TEST_F(ProxyTest, TakesSoManyConnectionsAndNoMore) {
-  std::vector<os::TestSocket> diallers, targets;
+  std::vector<Both> all;
   for (size_t i = 0; i < Proxy::connections_max; ++i) {
-    Both both = connect();
+    const Both& both = all.emplace_back(connect());
     travel(both.dialler, both.target, "in");
-    diallers.push_back(std::move(both.dialler));
-    targets.push_back(std::move(both.target));
   }
   const os::TestSocket more = os::TestSocket::connect(port_);
   EXPECT_EQ(more.ending(), "closed");
