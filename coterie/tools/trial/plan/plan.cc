@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include <fmt/ranges.h>
+
 #include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/plan/plan_focus.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
@@ -86,28 +88,13 @@ void place(Random& random, const Shape& shape, uint32_t nodes, PlannedFault& fau
   fault.peer = NodeId(1 + random.below(nodes));
   fault.side = some_nodes(random, nodes);
   const bool all_links = random.chance(0.4);
-  switch (shape.where) {
-    case Where::node:
-      fault.peer = {};
-      fault.side = 0;
-      return;
-    case Where::everywhere:
-      fault.node = fault.peer = {};
-      fault.side = 0;
-      return;
-    case Where::link:
-      fault.side = 0;
-      if (all_links && fault.kind != FaultKind::one_way) fault.node = fault.peer = {};
-      if (fault.node == fault.peer && fault.node.value != 0)
-        fault.peer = NodeId(1 + fault.node.value % nodes);
-      return;
-    case Where::sides:
-      fault.node = fault.peer = {};
-      return;
-    case Where::bridge:
-      fault.peer = {};
-      return;
-  }
+  const Where where = shape.where;
+  const bool is_on_all_links =
+      where == Where::link && all_links && fault.kind != FaultKind::one_way;
+  if (where != Where::sides && where != Where::bridge) fault.side = 0;
+  if (where == Where::everywhere || where == Where::sides || is_on_all_links) fault.node = {};
+  if (where != Where::link || is_on_all_links) fault.peer = {};
+  if (fault.peer && fault.peer == fault.node) fault.peer = NodeId(1 + fault.node.value % nodes);
 }
 
 void draw_faults(const Shape& shape, const PlanOptions& options,
@@ -120,9 +107,7 @@ void draw_faults(const Shape& shape, const PlanOptions& options,
   while (true) {
     at = at + nanoseconds(static_cast<int64_t>(random.exponential(every_ns)));
     if (at >= options.duration) return;
-    PlannedFault fault;
-    fault.kind = shape.kind;
-    fault.at = milliseconds(at.ms());
+    PlannedFault fault{.at = milliseconds(at.ms()), .kind = shape.kind};
     fault.length = milliseconds(random.between(shape.length_least_ms, shape.length_most_ms));
     fault.amount = random.between(shape.amount_least, shape.amount_most);
     if (shape.kind == FaultKind::depose) fault.amount = std::max<int64_t>(fault.amount, -1);
@@ -177,25 +162,22 @@ Knobs draw_knobs(uint64_t seed) {
 
 void draw_clients(Random& random, const PlanOptions& options, Plan& plan) {
   // Every kind is there when there is room for it, strings most often; two for pub/sub.
-  constexpr workload::Kind order[] = {
-      workload::Kind::strings,  workload::Kind::strings, workload::Kind::queue,
-      workload::Kind::once,     workload::Kind::queue,   workload::Kind::lock,
-      workload::Kind::transfer, workload::Kind::strings, workload::Kind::hashes,
-      workload::Kind::sets,     workload::Kind::pubsub,  workload::Kind::pubsub,
-      workload::Kind::expiry,   workload::Kind::lock,    workload::Kind::transfer,
-      workload::Kind::pubsub,   workload::Kind::watch,   workload::Kind::watch};
+  using workload::Kind;
+  constexpr Kind order[] = {
+      Kind::strings,  Kind::strings, Kind::queue,    Kind::once,   Kind::queue,  Kind::lock,
+      Kind::transfer, Kind::strings, Kind::hashes,   Kind::sets,   Kind::pubsub, Kind::pubsub,
+      Kind::expiry,   Kind::lock,    Kind::transfer, Kind::pubsub, Kind::watch,  Kind::watch};
   constexpr uint64_t kinds_in_order = std::size(order);
   // With fewer clients another part of the kinds meets in every run, neighbours stay together.
   const uint64_t first =
       options.clients < kinds_in_order ? random.below(kinds_in_order / 2) * 2 : 0;
   const double hurried = random.chance(0.3) ? random.unit() * 0.2 : 0;
   for (uint32_t number = 0; number < options.clients; ++number) {
-    PlannedClient client;
+    PlannedClient& client = plan.clients[number];
     client.kind = order[(first + number) % kinds_in_order];
     // Before all members have met, WATCH does not notice what came and went.
     if (plan.early && client.kind == workload::Kind::watch) client.kind = workload::Kind::transfer;
     client.hurry_permille = static_cast<uint64_t>(hurried * 1'000);
-    plan.clients[number] = client;
   }
 }
 
@@ -215,15 +197,13 @@ void draw_job_clients(Plan& plan) {
 // Some of those who speak in single commands share a connection. The others would take each other's
 // transaction, or subscription, for their own.
 void draw_pipelines(Random random, Plan& plan) {
+  using enum workload::Kind;
+  constexpr workload::Kind single[] = {strings, sets,    hashes,     queue,
+                                       expiry,  streams, priorities, lua};
   if (!random.chance(share_of_pipelines)) return;
   std::optional<uint32_t> first;
   for (auto& [number, client] : plan.clients) {
-    const bool single =
-        client.kind == workload::Kind::strings || client.kind == workload::Kind::sets ||
-        client.kind == workload::Kind::hashes || client.kind == workload::Kind::queue ||
-        client.kind == workload::Kind::expiry || client.kind == workload::Kind::streams ||
-        client.kind == workload::Kind::priorities || client.kind == workload::Kind::lua;
-    if (!single) continue;
+    if (!std::ranges::contains(single, client.kind)) continue;
     // Who gives up hangs up for all.
     client.hurry_permille /= 8;
     if (first && random.chance(0.7)) {
@@ -251,6 +231,10 @@ std::vector<NodeId> Plan::founder_ids() const {
   std::vector<NodeId> ids(founders());
   for (size_t i = 0; i < ids.size(); ++i) ids[i] = NodeId(i + 1);
   return ids;
+}
+
+bool Plan::has_client(workload::Kind kind) const {
+  return std::ranges::any_of(clients, [&](const auto& one) { return one.second.kind == kind; });
 }
 
 PlanOptions sharded_plan_options(uint32_t shards) {
@@ -320,17 +304,14 @@ Plan draw_plan(const PlanOptions& options) {
     const bool on = options.only.empty() ? drawn : options.only.contains(shape.kind);
     if (on) draw_faults(shape, options, plan.faults);
   }
-  std::stable_sort(plan.faults.begin(), plan.faults.end(),
-                   [](const PlannedFault& a, const PlannedFault& b) { return a.at < b.at; });
+  std::ranges::stable_sort(plan.faults, {}, &PlannedFault::at);
   return plan;
 }
 
 std::string fault_kinds_of(const Plan& plan) {
   std::set<std::string_view> kinds;
   for (const PlannedFault& fault : plan.faults) kinds.insert(fault_kind_name(fault.kind));
-  std::string text;
-  for (std::string_view kind : kinds) text += (text.empty() ? "" : " ") + std::string(kind);
-  return text.empty() ? "none" : text;
+  return kinds.empty() ? "none" : fmt::to_string(fmt::join(kinds, " "));
 }
 
 }  // namespace coterie::trial

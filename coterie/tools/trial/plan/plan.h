@@ -183,6 +183,7 @@ struct Plan {
 
   uint32_t founders() const { return nodes - spares; }
   std::vector<NodeId> founder_ids() const;
+  bool has_client(workload::Kind kind) const;
   bool changes_members() const { return spares != 0 || !changes.empty(); }
   bool operator==(const Plan&) const = default;
 };

@@ -1,9 +1,6 @@
 // See plan_everything.h.
 #include "coterie/tools/trial/plan/plan_everything.h"
 
-#include <algorithm>
-#include <utility>
-
 #include "coterie/base/assert.h"
 #include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
@@ -12,11 +9,6 @@
 namespace coterie::trial {
 
 namespace {
-
-bool has_client_of(const Plan& plan, workload::Kind kind) {
-  return std::ranges::any_of(plan.clients,
-                             [&](const auto& one) { return one.second.kind == kind; });
-}
 
 // The nodes, the ordinary clients and the faults. The features that are left out here would decide
 // whether commands are generated.
@@ -42,7 +34,7 @@ void draw_further_clients(Random& random, const PlanOptions& options, Plan& plan
   const auto count = [&](uint32_t asked, double probability, uint32_t usual) {
     return random.chance(probability) && asked == 0 ? usual : asked;
   };
-  const bool evicts = has_client_of(plan, workload::Kind::memory);
+  const bool evicts = plan.has_client(workload::Kind::memory);
   plan.restricted = count(options.restricted, 0.3, 8);
   plan.eventual = count(options.eventual, evicts ? 0 : 0.3, 3);
   plan.recipes = count(options.recipes, evicts ? 0 : 0.2, 8);
@@ -72,12 +64,8 @@ void fit_knobs_to_state(Plan& plan) {
 }
 
 PlanOptions everything_plan_options() {
-  PlanOptions options;
-  options.everything = options.draws_cluster = true;
-  options.nodes = 0;
-  options.clients = 16;
-  options.duration = seconds(5);
-  return options;
+  return {
+      .nodes = 0, .clients = 16, .duration = seconds(5), .everything = true, .draws_cluster = true};
 }
 
 Plan draw_with_any_cluster(PlanOptions options) {

@@ -24,7 +24,7 @@ bool has_knob(const Plan& plan) {
 
 template <workload::Kind kind>
 bool has_client(const Plan& plan) {
-  return std::ranges::any_of(plan.clients, [](const auto& one) { return one.second.kind == kind; });
+  return plan.has_client(kind);
 }
 
 template <bool Plan::*field>
@@ -126,8 +126,7 @@ constexpr Exclusion exclusion_table[] = {
     {"backups", "imports", "an import keeps backups out"}};
 
 bool lists(std::string_view names, std::string_view name) {
-  const std::vector<std::string_view> words = words_of(names);
-  return std::ranges::find(words, name) != words.end();
+  return std::ranges::contains(words_of(names), name);
 }
 
 }  // namespace

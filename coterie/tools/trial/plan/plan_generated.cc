@@ -35,9 +35,7 @@ void draw_generated_clients(Plan& plan, const PlanOptions& options) {
 }
 
 void draw_low_ceiling(Plan& plan) {
-  const bool evicts = std::ranges::any_of(
-      plan.clients, [](const auto& one) { return one.second.kind == workload::Kind::memory; });
-  if (evicts || mix_seed(plan.seed, 4'124) % 3 != 0) return;
+  if (plan.has_client(workload::Kind::memory) || mix_seed(plan.seed, 4'124) % 3 != 0) return;
   Knobs& knobs = plan.knobs;
   knobs.ceiling_kib = 512;
   // These are drawn for a state of a few KiB.

@@ -24,11 +24,7 @@ Plan draw_with_tiering(PlanOptions options) {
     auto& count = change.numbers[change.kind == add ? 0 : 1];
     if (count < 3) count = 3;
   }
-  std::erase_if(plan.faults, [](const PlannedFault& fault) {
-    using enum FaultKind;
-    return fault.kind == wipe || fault.kind == rot || fault.kind == rot_state ||
-           fault.kind == rot_snapshot || fault.kind == unreadable || fault.kind == misdirect;
-  });
+  std::erase_if(plan.faults, destroys_data);
   return plan;
 }
 

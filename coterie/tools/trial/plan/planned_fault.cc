@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 
@@ -44,12 +45,11 @@ std::string describe(const PlannedFault& fault) {
   if (fault.peer.value != 0) text += fmt::format(" peer {}", fault.peer);
   if (fault.frame != 0) text += fmt::format(" frame {}", fault.frame);
   if (fault.side != 0) {
-    text += " side ";
-    for (uint32_t node = 1, first = 1; node <= 32; ++node) {
-      if ((fault.side >> (node - 1) & 1) == 0) continue;
-      text += fmt::format("{}{}", first ? "" : ",", node);
-      first = 0;
+    std::vector<uint32_t> side;
+    for (uint32_t node = 1; node <= 32; ++node) {
+      if ((fault.side >> (node - 1) & 1) != 0) side.push_back(node);
     }
+    text += fmt::format(" side {}", fmt::join(side, ","));
   }
   if (fault.amount != 0) text += fmt::format(" amount {}", fault.amount);
   if (fault.length.ns != 0) text += " for " + write_ms(fault.length);
@@ -65,10 +65,9 @@ Result<PlannedFault> parse_fault(std::string_view line) {
   PlannedFault fault;
   if (words.size() < 3 || words[0] != "at" || !parse_ms(words[1], fault.at))
     return bad("a fault begins with `at <n>ms <kind>`");
-  size_t kind = 0;
-  while (kind < fault_kind_names.size() && fault_kind_names[kind] != words[2]) ++kind;
-  if (kind == fault_kind_names.size()) return bad("there is no such kind of fault");
-  fault.kind = static_cast<FaultKind>(kind);
+  const auto name = std::ranges::find(fault_kind_names, words[2]);
+  if (name == fault_kind_names.end()) return bad("there is no such kind of fault");
+  fault.kind = static_cast<FaultKind>(name - fault_kind_names.begin());
   if (words.size() % 2 == 0) return bad("a word has no value");
   for (size_t i = 3; i < words.size(); i += 2) {
     const std::string_view word = words[i], value = words[i + 1];

@@ -90,6 +90,10 @@ struct PlannedFault {
   bool operator==(const PlannedFault&) const = default;
 };
 
+inline bool destroys_data(const PlannedFault& fault) {
+  return fault.kind >= FaultKind::wipe && fault.kind <= FaultKind::misdirect;
+}
+
 std::string_view fault_kind_name(FaultKind kind);
 // "at 1203ms partition side 1,3 for 800ms seed 77", the form that scenarios are written in.
 std::string describe(const PlannedFault& fault);

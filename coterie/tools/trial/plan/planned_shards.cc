@@ -31,10 +31,6 @@ constexpr ShardChangeSyntax shard_change_syntax[] = {
     {"pin", "GROUP TAG", 2},   {"unpin", "TAG", 1},         {"replace-after", "SECONDS", 1},
     {"zone", "GROUP", 1},      {"add-prefix", "PREFIX", 1}, {"drop-prefix", "PREFIX", 1}};
 
-bool destroys_data(const PlannedFault& fault) {
-  return fault.kind >= FaultKind::wipe && fault.kind <= FaultKind::misdirect;
-}
-
 void fit_faults_to_shards(Random& random, Plan& plan, bool may_drop_faults) {
   // Without faults no client may see an error, which only such a run can show.
   if (random.chance(0.1) && may_drop_faults) plan.faults.clear();
