@@ -9,6 +9,8 @@
 #include "coterie/base/text/readable.h"
 #include "coterie/server/state/json/text.h"
 #include "coterie/server/state/rdb/dump.h"
+#include "coterie/server/state/state.h"
+#include "coterie/tools/trial/checks/judged_state.h"
 
 namespace coterie::trial {
 
@@ -120,8 +122,8 @@ bool patch_mirrored(MirroredValue& value, const resp::Value& fields) {
   return true;
 }
 
-MirroredValue read_value(const std::function<resp::Value(const MirrorWords&)>& ask,
-                         const std::string& key) {
+MirroredValue read_value(const state::State& state, size_t db, const std::string& key) {
+  const auto ask = [&](const MirrorWords& words) { return value_from(state, db, words); };
   MirroredValue value;
   value.type = ask({"TYPE", key}).text;
   if (const int64_t ms = ask({"PEXPIRETIME", key}).integer; ms >= 0)
@@ -152,14 +154,14 @@ MirroredValue read_value(const std::function<resp::Value(const MirrorWords&)>& a
 
 }  // namespace
 
-MirroredKeys read_keys(const std::function<resp::Value(const MirrorWords&)>& ask,
+MirroredKeys read_keys(const state::State& state, size_t db,
                        const std::vector<std::string>& prefixes) {
-  const MirrorWords feeds = texts_of(ask({"FEED", "LIST"}));
+  const MirrorWords feeds = texts_of(value_from(state, db, {"FEED", "LIST"}));
   MirroredKeys keys;
-  for (const std::string& key : texts_of(ask({"KEYS", "*"}))) {
+  for (const std::string& key : texts_of(value_from(state, db, {"KEYS", "*"}))) {
     const auto is_prefix = [&](const std::string& prefix) { return key.starts_with(prefix); };
     if (std::ranges::any_of(prefixes, is_prefix) && std::ranges::count(feeds, key) == 0)
-      keys[key] = read_value(ask, key);
+      keys[key] = read_value(state, db, key);
   }
   return keys;
 }

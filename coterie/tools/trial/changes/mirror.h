@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -12,6 +11,7 @@
 #include <vector>
 
 #include "coterie/server/resp/value.h"
+#include "coterie/server/state/state.h"
 
 namespace coterie::trial {
 
@@ -31,7 +31,7 @@ struct MirroredValue {
 using MirroredKeys = std::map<std::string, MirroredValue>;
 
 // The keys with these prefixes as ordinary commands show them, without the streams of feeds.
-MirroredKeys read_keys(const std::function<resp::Value(const MirroredValue::Words&)>& ask,
+MirroredKeys read_keys(const state::State& state, size_t db,
                        const std::vector<std::string>& prefixes);
 // The first one, in words; none: they are equal.
 std::optional<std::string> difference_between(const MirroredKeys& mirror, const MirroredKeys& data);

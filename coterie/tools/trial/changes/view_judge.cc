@@ -10,12 +10,12 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/feed_outbox.h"
 #include "coterie/tools/trial/checks/data_commands.h"
+#include "coterie/tools/trial/checks/judged_state.h"
 
 namespace coterie::trial {
 
 ViewJudge::ViewJudge(Oracle& oracle) : oracle_(oracle) {
-  oracle_.follow([this](const workload::model::Command& command, const resp::Value& reply,
-                        int64_t now_ms) { executed(command, reply, now_ms); });
+  oracle_.follow(std::bind_front(&ViewJudge::executed, this));
   oracle_.follow_steps(std::bind_front(&ViewJudge::stepped, this));
 }
 
@@ -27,27 +27,15 @@ void ViewJudge::stepped(const state::Step& step, const state::State& group, int6
   if (opening == nullptr) return;
   state::StateData data = group.data();
   data.now_ms = opening->time_ms;
-  state::State then(std::move(data));
-  then.observe_by(nullptr);
-  then.report_to(nullptr);
-  const auto ask = [&](const MirroredValue::Words& words) {
-    return as_received(read_from(then, opening->db, words).view());
-  };
+  const state::State then = unobserved_copy(state::State(std::move(data)));
   Opened& opened = views_[opening->id];
-  opened.keys.merge(read_keys(ask, opening->prefixes));
+  opened.keys.merge(read_keys(then, opening->db, opening->prefixes));
   opened.has_backlog |= then.data().keyspace.next_deadline_ms() <= opening->time_ms;
   // The view's position was fixed when all keys were locked. Expired ones may have been removed since.
   const uint64_t locked_at = state::clock_of_locked_key(group.data(), "any");
   for (const state::WaitingEntries& waiting : state::waiting_entries(group.data()))
     opened.has_backlog |= waiting.clock >= locked_at;
   opened.deadline_ms = std::max(opened.deadline_ms, now_ms + opening->ttl_ms);
-}
-
-state::State ViewJudge::unobserved_state() const {
-  state::State state = oracle_.state();
-  state.observe_by(nullptr);
-  state.report_to(nullptr);
-  return state;
 }
 
 const ViewJudge::Opened* ViewJudge::find(const std::string& id) const {
@@ -59,8 +47,8 @@ const ViewJudge::Opened* ViewJudge::find(const std::string& id) const {
 
 bool ViewJudge::has_entry_at(const std::string& feed, const std::string& position) const {
   const std::string id = position.substr(position.find(':') + 1);
-  const Reply entries = read_from(unobserved_state(), 0, {"XRANGE", feed, id, id});
-  return !as_received(entries.view()).elements.empty();
+  return !value_from(unobserved_copy(oracle_.state()), 0, {"XRANGE", feed, id, id})
+              .elements.empty();
 }
 
 // The readers send VIEW OPEN FEED feed TTL ms.
@@ -70,12 +58,9 @@ void ViewJudge::executed(const workload::model::Command& command, const resp::Va
     unjudged_.insert(field_named(reply, "id"));  // a visitor's, whose dialogue judges it
   } else if (command.name == "view|open" && !reply.is_error()) {
     std::erase_if(views_, [&](const auto& one) { return one.second.deadline_ms <= now_ms; });
-    const state::State state = unobserved_state();
-    const auto ask = [&](const MirroredValue::Words& words) {
-      return as_received(read_from(state, command.db, words).view());
-    };
+    const state::State state = unobserved_copy(oracle_.state());
     const int64_t ttl_ms = std::atoll(command.args.at(3).c_str());
-    Opened opened{read_keys(ask, prefixes_.at(command.args.at(1))),
+    Opened opened{read_keys(state, command.db, prefixes_.at(command.args.at(1))),
                   state.data().keyspace.next_deadline_ms() <= now_ms, ttl_ms, now_ms + ttl_ms};
     if (!views_.emplace(field_named(reply, "id"), std::move(opened)).second)
       fail("two views have the same id");

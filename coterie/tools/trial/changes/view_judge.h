@@ -40,7 +40,6 @@ class ViewJudge {
  private:
   void executed(const workload::model::Command& command, const resp::Value& reply, int64_t now_ms);
   void stepped(const state::Step& step, const state::State& group, int64_t now_ms);
-  state::State unobserved_state() const;
 
   Oracle& oracle_;
   std::map<std::string, std::vector<std::string>> prefixes_;  // by feed

@@ -5,6 +5,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/format/batch.h"
 
 namespace coterie::trial {
 
@@ -43,6 +44,24 @@ std::span<const workload::CommandSyntax> sparing_commands() {
     return found;
   }();
   return all;
+}
+
+const state::CommandDefinition* command_named(const std::vector<std::string>& words) {
+  return state::command_table().find(std::vector<std::string_view>(words.begin(), words.end()));
+}
+
+RequestParts parts_of_request(std::string_view bytes) {
+  const auto view = state::CommandView::trusted(bytes);
+  RequestParts parts{*state::command_by_number(view.command()), view.db(), {}};
+  view.args(parts.args);
+  return parts;
+}
+
+std::vector<state::CommandView> requests_within(std::string_view bytes) {
+  std::vector<state::CommandView> requests;
+  for (; !bytes.empty(); bytes.remove_prefix(requests.back().size_bytes()))
+    requests.push_back(state::CommandView::trusted(bytes));
+  return requests;
 }
 
 workload::model::Command model_command(const state::CommandDefinition& command, uint8_t db,

@@ -175,11 +175,8 @@ void GroupModel::follow_step(const state::Step& step, const Payload& reply) {
 }
 
 void GroupModel::follow_command(const state::CommandStep& step, const Payload& reply) {
-  const auto request = state::CommandView::trusted(step.command.view());
-  std::vector<std::string_view> args;
-  request.args(args);
-  const model::Command command =
-      model_command(*state::command_by_number(request.command()), request.db(), args);
+  const auto [definition, db, args] = parts_of_request(step.command.view());
+  const model::Command command = model_command(definition, db, args);
   if (step.time_ms != 0) set_time(step.time_ms);
   // Its token was chosen in the speculation, and other keys may have got higher ones since.
   const int64_t token = std::exchange(model_.data().token, 0);

@@ -78,15 +78,11 @@ std::optional<std::string_view> event_of(const std::string& command) {
 bool is_held_by(const model::Command& outer, const state::ObservedCall& call) {
   if (outer.name != "transaction") return call.db == outer.db;
   std::vector<std::string_view> args;
-  for (std::string_view rest = outer.args.at(1); !rest.empty();) {
-    const state::CommandView queued = state::CommandView::trusted(rest);
+  return std::ranges::any_of(requests_within(outer.args.at(1)), [&](const auto& queued) {
     queued.args(args);
-    if (queued.command() == call.command.number && queued.db() == call.db &&
-        std::ranges::equal(args, call.args))
-      return true;
-    rest.remove_prefix(queued.size_bytes());
-  }
-  return false;
+    return queued.command() == call.command.number && queued.db() == call.db &&
+           std::ranges::equal(args, call.args);
+  });
 }
 
 }  // namespace
@@ -96,6 +92,17 @@ Reply read_from(const state::State& state, size_t db, const std::vector<std::str
   const state::CommandDefinition& command = *state::command_table().find(views);
   return state.read(command, static_cast<uint8_t>(db),
                     std::span(views).subspan(command.name_words));
+}
+
+resp::Value value_from(const state::State& state, size_t db,
+                       const std::vector<std::string>& words) {
+  return as_received(read_from(state, db, words).view());
+}
+
+state::State unobserved_copy(state::State copy) {
+  copy.observe_by(nullptr);
+  copy.report_to(nullptr);
+  return copy;
 }
 
 // Keys with a colon are those of generated commands. The others, which can grow long, are compared
@@ -110,7 +117,7 @@ JudgedState::JudgedState(ModelsOfGroups& others, Listener listener)
         if (const auto reply = group_.read_after_step(db, words)) return as_received(reply->view());
         // The model's own questions are not observed.
         state_.observe_by(nullptr);
-        resp::Value reply = as_received(read_from(state_, db, words).view());
+        resp::Value reply = value_from(state_, db, words);
         state_.observe_by(this);
         return reply;
       }),
@@ -184,8 +191,7 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   std::vector<model::Message> messages;
   messages.reserve(effects_.published.size());
   for (const state::Published& one : effects_.published)
-    messages.push_back(
-        {std::string(one.channel.view()), std::string(one.message.view()), one.sharded});
+    messages.push_back({one.channel.text(), one.message.text(), one.sharded});
   look_at_messages(messages);
   return messages;
 }
@@ -233,6 +239,10 @@ void JudgedState::follow_operation(uint64_t number) {
 
 void JudgedState::judge_step(const Command& command, const resp::Value& reply) {
   judge(command, reply);
+  name_keys(command);
+}
+
+void JudgedState::name_keys(const Command& command) {
   for (const std::string& key : command.keys) {
     if (is_compared_at_once(key)) named_.insert({command.db, key});
   }
@@ -290,10 +300,7 @@ void JudgedState::begin(state::ObservedCall& call) {
   frame.quota_use = quota_use(state_);
   if (call.command.number == state::number::exec || runs_script(frame.command))
     frame.before = model_.data();
-  for (const std::string& key : frame.command.keys) {
-    if (call.command.kind != state::CommandClass::read && is_compared_at_once(key))
-      named_.insert({call.db, key});
-  }
+  if (call.command.kind != state::CommandClass::read) name_keys(frame.command);
   frames_.push_back(std::move(frame));
 }
 
@@ -382,7 +389,7 @@ void JudgedState::judge_transaction(Frame& frame, const resp::Value& reply) {
 void JudgedState::judge_script(Frame& frame, const resp::Value& reply) {
   const model::Words& args = frame.command.args;
   const std::string mode = args.size() > 2 && args[1] == "0" ? args[2] : "";
-  if (frame.is_set_aside || (reply.is_error() && reply.text.find("undone") != std::string::npos)) {
+  if (frame.is_set_aside || (reply.is_error() && reply.text.contains("undone"))) {
     undo(frame);
   } else if (mode == workload::script_exceeds && !frame.inner.empty()) {
     fail(fmt::format("{} is not stopped and undone: {}", describe(frame.command), reply.text));

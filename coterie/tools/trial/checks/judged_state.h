@@ -135,6 +135,7 @@ class JudgedState final : private state::Observer {
   void note_requests(const Entry& entry);
   void follow_operation(uint64_t number);
   void judge_step(const Command& command, const resp::Value& reply);
+  void name_keys(const Command& command);  // for the comparison at the end of the entry
   void follow_eviction(const Entry& entry);
   void report_changes();
   void look_at_messages(const std::vector<workload::model::Message>& messages);
@@ -168,5 +169,9 @@ class JudgedState final : private state::Observer {
 
 // Asks a state a command that reads. REQUIRES: `words` name a command
 Reply read_from(const state::State& state, size_t db, const std::vector<std::string>& words);
+// Likewise, with the reply as a client receives it.
+resp::Value value_from(const state::State& state, size_t db, const std::vector<std::string>& words);
+// A copy whose commands no observer hears of.
+state::State unobserved_copy(state::State copy);
 
 }  // namespace coterie::trial

@@ -39,9 +39,9 @@ void follow_consumer(const model::Command& waiting, state::State& state, model::
       continue;
     state::Observer* const observer = state.observer();
     state.observe_by(nullptr);
-    const Reply all = read_from(state, waiting.db, {"XINFO", "CONSUMERS", key, name});
+    const resp::Value all = value_from(state, waiting.db, {"XINFO", "CONSUMERS", key, name});
     state.observe_by(observer);
-    for (const resp::Value& one : as_received(all.view()).elements) {
+    for (const resp::Value& one : all.elements) {
       if (one.elements.at(1).text == consumer) group->second.consumers.insert(consumer);
     }
   }
@@ -104,9 +104,7 @@ void JudgedState::end_waiting(size_t place, const resp::Value& reply, bool& know
     fail(fmt::format("{} ends before its timeout", describe(waiter.command)));
   if (reply.is_null() || reply.is_error()) return;
   look_at_taking(waiter);
-  for (const std::string& key : waiter.command.keys) {
-    if (is_compared_at_once(key)) named_.insert({waiter.command.db, key});
-  }
+  name_keys(waiter.command);
   if (!known) return model_.adopt(waiter.command);
   const std::string& key =
       reply.elements.empty() ? waiter.command.keys.at(0) : reply.elements[0].text;

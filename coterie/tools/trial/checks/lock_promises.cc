@@ -7,10 +7,9 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/assert.h"
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/lost_values.h"
+#include "coterie/tools/trial/checks/judged_state.h"
 
 namespace coterie::trial {
 
@@ -24,15 +23,6 @@ bool takes_lock(const Words& words) {
 bool shows_token(const Words& words) { return words.size() > 3 && words[0] == "FENCE"; }
 
 int64_t number(const std::string& text) { return std::strtoll(text.c_str(), nullptr, 10); }
-
-resp::Value read(const state::State& state, std::string_view command, std::string_view key) {
-  const Reply reply = state.read(*state::find_command(command), 0, {&key, 1});
-  resp::ReplyParser parser;
-  parser.feed(reply.view());
-  auto value = parser.next();
-  COTERIE_ASSERT(value && *value);
-  return std::move(**value);
-}
 
 }  // namespace
 
@@ -75,10 +65,11 @@ std::optional<std::string> LockPromises::look(NodeId node, const state::State& s
     Seen& seen = seen_[{node, lock}];
     if (seen.applied == state.applied()) continue;
     Seen now{state.applied(), state.now_ms(), {}};
-    const resp::Value owner = read(state, "get", lock);
+    const resp::Value owner = value_from(state, 0, {"GET", lock});
     // This node cannot tell who owns it. The next look covers the time in between.
     if (owner.is_error() && owner.text == state::unreadable_value_error) continue;
-    if (!owner.is_null()) now.lease = {owner.text, read(state, "pexpiretime", lock).integer};
+    if (!owner.is_null())
+      now.lease = {owner.text, value_from(state, 0, {"PEXPIRETIME", lock}).integer};
     const Seen before = std::exchange(seen, now);
     // A node that has started again comes once more by what it had applied.
     if (before.applied > now.applied || !before.applied) continue;

@@ -10,18 +10,7 @@ namespace {
 
 using Words = LockPromises::Words;
 
-resp::Value integer(int64_t value) {
-  resp::Value reply;
-  reply.kind = resp::Value::Kind::integer;
-  reply.integer = value;
-  return reply;
-}
-resp::Value text(resp::Value::Kind kind, std::string text) {
-  resp::Value reply;
-  reply.kind = kind;
-  reply.text = std::move(text);
-  return reply;
-}
+resp::Value integer(int64_t value) { return {resp::Value::Kind::integer, value, {}, {}}; }
 
 Words take(const std::string& owner) { return {"SET", "lock", owner, "NX", "PX", "300", "TOKEN"}; }
 Words show(int64_t token) { return {"FENCE", "r", std::to_string(token), "SET", "k", "v"}; }
@@ -40,8 +29,8 @@ TEST(LockPromises, ATokenIsAboveThoseGivenBeforeItWasAskedFor) {
 }
 
 TEST(LockPromises, AResourceTakesNoOlderTokenAndRefusesNoNewest) {
-  const resp::Value done = text(resp::Value::Kind::simple, "OK");
-  const resp::Value stale = text(resp::Value::Kind::error, "STALETOKEN 4 is below 5");
+  const resp::Value done = {resp::Value::Kind::simple, 0, "OK", {}};
+  const resp::Value stale = {resp::Value::Kind::error, 0, "STALETOKEN 4 is below 5", {}};
   LockPromises promises;
   EXPECT_TRUE(kept(promises, show(5), promises.asked(show(5)), done));
   EXPECT_FALSE(kept(promises, show(4), promises.asked(show(4)), done));

@@ -42,10 +42,9 @@ uint64_t limit_bytes(const state::State& state) {
 }  // namespace
 
 uint64_t planned_ceiling(const Plan& plan, NodeId node) {
-  const bool limited = std::ranges::any_of(
-      plan.clients, [](const auto& one) { return one.second.kind == workload::Kind::memory; });
-  return limited ? (8 + (plan.seed + node.value) % plan.nodes) * mebibyte
-                 : plan.knobs.ceiling_kib << 10;
+  return plan.has_client(workload::Kind::memory)
+             ? (8 + (plan.seed + node.value) % plan.nodes) * mebibyte
+             : plan.knobs.ceiling_kib << 10;
 }
 
 std::optional<std::string> wrong_ceiling(const Plan& plan, const std::vector<NodeId>& voters,
@@ -137,9 +136,8 @@ std::optional<std::string> wrongly_admitted(const state::State& state,
 
 std::optional<std::string> wrongly_refused(const state::State& state, std::string_view reply) {
   // A script that was undone has given back what it took. Quotas have their own rules.
-  if (!reply.starts_with("-OOM command not allowed") ||
-      reply.find("undone") != std::string_view::npos ||
-      reply.find("the quota") != std::string_view::npos || state.predates(Old::memory_limits) ||
+  if (!reply.starts_with("-OOM command not allowed") || reply.contains("undone") ||
+      reply.contains("the quota") || state.predates(Old::memory_limits) ||
       used_bytes(state) + state::counted_table_bytes(state.data()) > limit_bytes(state))
     return {};
   return fmt::format("a command is answered {:.120} although {} bytes are used and the limit is {}",

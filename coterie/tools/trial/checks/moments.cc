@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <span>
 
 #include "coterie/server/state/all_commands.h"
@@ -71,17 +72,23 @@ std::map<std::string, size_t> times_of_keys(MomentSpan moments, uint8_t db,
   return times;
 }
 
-// It has each key that was there throughout, none that was never there, and none twice.
-bool is_census(MomentSpan moments, const state::CommandView& request, const resp::Value& reply) {
-  auto times = times_of_keys(moments, request.db(), request.argc() > 0 ? request.arg(0) : "*");
-  const auto always = [&](const auto& one) { return one.second == moments.size(); };
-  if (request.argc() == 0)
-    return reply.integer >= std::ranges::count_if(times, always) &&
-           reply.integer <= std::ssize(times);
-  for (const resp::Value& key : reply.elements) {
+// The list has no key that was never there, and none twice. If it is whole, it has each that was there throughout.
+bool is_list_of_keys(MomentSpan moments, uint8_t db, std::string_view pattern,
+                     const resp::Value& list, bool is_whole) {
+  auto times = times_of_keys(moments, db, pattern);
+  for (const resp::Value& key : list.elements) {
     if (times.erase(key.text) == 0) return false;
   }
-  return std::ranges::none_of(times, always);
+  return !is_whole || !std::ranges::contains(std::views::values(times), moments.size());
+}
+
+// Of KEYS or DBSIZE.
+bool is_census(MomentSpan moments, const state::CommandView& request, const resp::Value& reply) {
+  if (request.argc() > 0)
+    return is_list_of_keys(moments, request.db(), request.arg(0), reply, true);
+  const auto times = times_of_keys(moments, request.db(), "*");
+  return reply.integer >= std::ranges::count(std::views::values(times), moments.size()) &&
+         reply.integer <= std::ssize(times);
 }
 
 // The same for a SCAN that joins the pages of several groups. Unless it is whole, it may leave keys out.
@@ -94,12 +101,7 @@ bool is_joined_scan(MomentSpan moments, const state::CommandView& request,
     if (request.arg(i) == "MATCH") pattern = request.arg(i + 1);
     is_whole &= request.arg(i) != "TYPE";
   }
-  auto times = times_of_keys(moments, request.db(), pattern);
-  for (const resp::Value& key : reply.elements[1].elements) {
-    if (times.erase(key.text) == 0) return false;
-  }
-  return !is_whole ||
-         std::ranges::none_of(times, [&](const auto& one) { return one.second == moments.size(); });
+  return is_list_of_keys(moments, request.db(), pattern, reply.elements[1], is_whole);
 }
 
 // A change of the indexes takes effect between its entry in the control group and its arrival in the data
@@ -161,7 +163,7 @@ std::optional<uint64_t> explain_read(const Moments& moments, const Payload& requ
                                      const resp::Value* reply, resp::Protocol protocol,
                                      uint64_t least) {
   const auto view = state::CommandView::trusted(request.view());
-  const state::CommandDefinition& command = *state::command_by_number(view.command());
+  const auto [command, own_db, args] = parts_of_request(request.view());
   MomentSpan from = moments;
   while (from.size() > 1 && from[1]->position <= least) from = from.subspan(1);
   if (command.reach == state::Reach::everything && command.split != state::Split::findings)
@@ -169,8 +171,6 @@ std::optional<uint64_t> explain_read(const Moments& moments, const Payload& requ
   if (command.reach == state::Reach::cursor && reply != nullptr &&
       is_joined_scan(from, view, *reply))
     return least;
-  std::vector<std::string_view> args;
-  view.args(args);
   state::Scope scope;
   scope.assign(state::command_table(), command, args);
   const auto explains = [&](bool with_all) {

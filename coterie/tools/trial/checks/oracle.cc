@@ -31,8 +31,7 @@ uint64_t contents_of(const state::State& state) {
   for (uint8_t db = 0; db < state::databases; ++db) {
     if (state.keys_in(db) == 0) continue;
     digest.add(state.expiring_in(db));
-    for (const resp::Value& key :
-         as_received(read_from(state, db, {"KEYS", "*"}).view()).elements) {
+    for (const resp::Value& key : value_from(state, db, {"KEYS", "*"}).elements) {
       digest.add(read_from(state, db, {"DUMP", key.text}).view());
       digest.add(read_from(state, db, {"PEXPIRETIME", key.text}).view());
       digest.add(read_from(state, db, {"XINFO", "STREAM", key.text, "FULL"}).view());
@@ -81,25 +80,19 @@ std::string name_of(const state::CommandView& request) {
 
 std::vector<std::string> names_in(std::string_view commands) {
   std::vector<std::string> names;
-  while (!commands.empty()) {
-    const state::CommandView command = state::CommandView::trusted(commands);
-    names.push_back(name_of(command));
-    commands.remove_prefix(command.size_bytes());
-  }
+  for (const state::CommandView& request : requests_within(commands))
+    names.push_back(name_of(request));
   return names;
 }
 
 // With the channels of PUBLISH.
 std::vector<std::string> keys_in(std::string_view commands) {
   std::vector<std::string> keys;
-  std::vector<std::string_view> args;
   state::Scope scope;
-  while (!commands.empty()) {
-    const state::CommandView command = state::CommandView::trusted(commands);
-    command.args(args);
-    scope.assign(state::command_table(), *state::command_by_number(command.command()), args);
+  for (const state::CommandView& request : requests_within(commands)) {
+    const auto [command, db, args] = parts_of_request(request.bytes());
+    scope.assign(state::command_table(), command, args);
     keys.insert(keys.end(), scope.keys.begin(), scope.keys.end());
-    commands.remove_prefix(command.size_bytes());
   }
   return keys;
 }
@@ -283,13 +276,13 @@ void Oracle::name_requests(const Entry& entry) {
 }
 
 // The model of one group takes the keys of the others for absent, so this looks at their owners.
-void Oracle::check_precedence(const state::CommandView& pop, std::string_view reply) {
+void Oracle::check_precedence(std::string_view pop, std::string_view reply) {
   if (!reply.starts_with('*')) return;
   const resp::Value popped = as_received(reply);
   if (popped.elements.empty()) return;
-  std::vector<std::string_view> args, keys;
-  pop.args(args);
-  state::add_named_keys(*state::command_by_number(pop.command()), args, keys);
+  const auto [command, db, args] = parts_of_request(pop);
+  std::vector<std::string_view> keys;
+  state::add_named_keys(command, args, keys);
   keys.erase(std::ranges::find(keys, popped.elements[0].text), keys.end());
   for (const Oracle* oracle : shared_.oracles_) {
     const state::StateData& other = oracle->state().data();
@@ -299,7 +292,7 @@ void Oracle::check_precedence(const state::CommandView& pop, std::string_view re
           state().data().shard->owned[state().data().keyspace.slot_of(place)] ||
           !other.shard->owned[other.keyspace.slot_of(place)])
         continue;
-      if (other.keyspace.find(pop.db(), place, other.now_ms) != nullptr ||
+      if (other.keyspace.find(db, place, other.now_ms) != nullptr ||
           other.shard->locks.writer_of(state::lock_of_key(other.keyspace, place)) != nullptr)
         fail(fmt::format("a pop passes over the key {}, which exists or is being written", key));
     }
@@ -313,7 +306,7 @@ void Oracle::note_reply(const JudgedState::Request& request, std::string_view re
   for (auto& [id, transaction] : shared_.undecided_)
     transaction.note_indexes(shared_.oracles_[0]->state().data());
   const auto& [names, operation, staging, keys, pop] = noted.mapped();
-  if (!pop.empty()) check_precedence(state::CommandView::trusted(pop.view()), reply);
+  if (!pop.empty()) check_precedence(pop.view(), reply);
   if (const OperationFollower& follower = shared_.operation_follower_) {
     if (operation) follower(2 * operation->index(), coordinator_of(*operation));
     if (staging) follower(2 * staging->index() + 1, coordinator_of(*staging));

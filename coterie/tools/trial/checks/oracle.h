@@ -173,7 +173,7 @@ class Oracle {
   void apply(const Entry& entry);
   void name_requests(const Entry& entry);
   void note_reply(const JudgedState::Request& request, std::string_view reply);
-  void check_precedence(const state::CommandView& pop, std::string_view reply);
+  void check_precedence(std::string_view pop, std::string_view reply);
   void note_write(std::string_view command, const std::vector<std::string>& keys);
   void note_change(const workload::model::Change& change);
   void note_operation(const state::Operation& operation, const Reply& reply);

@@ -91,8 +91,7 @@ std::optional<std::string> broken_quota(const state::State& state, const QuotaCa
                          describe(executed.command), quota.name, before, use[i], limit);
     }
     if (!exceeded && executed.reply.is_error() &&
-        executed.reply.text.find(fmt::format("> the quota '{}'", quota.name)) !=
-            std::string::npos) {
+        executed.reply.text.contains(fmt::format("> the quota '{}'", quota.name))) {
       return fmt::format("{} is refused although quota {} uses {} of {} bytes",
                          describe(executed.command), quota.name, before, limit);
     }

@@ -46,11 +46,9 @@ void note_limits(LoggedTransaction& transaction, const state::Locked& granted,
 
 // A request is refused at its start only if a limit is exceeded. Later its own growth may be the reason.
 bool may_be_refused(const LoggedTransaction& transaction, const resp::Value& reply, bool is_whole) {
-  const auto says = [&](std::string_view part) {
-    return reply.text.find(part) != std::string::npos;
-  };
-  if (reply.is_error() && says("OOM command not allowed")) {
-    const bool at_start = is_whole && !says("undone") && !says("rolled back");
+  const std::string& text = reply.text;
+  if (reply.is_error() && text.contains("OOM command not allowed")) {
+    const bool at_start = is_whole && !text.contains("undone") && !text.contains("rolled back");
     // Under a ceiling, one large command gets the same error as any command of a full cluster.
     return at_start ? transaction.is_at_limit || transaction.has_ceiling : transaction.has_limit;
   }
@@ -63,19 +61,18 @@ bool may_be_refused(const LoggedTransaction& transaction, const resp::Value& rep
 Payload without_refused_commands(const Payload& request, const resp::Value* reply) {
   const auto exec = state::CommandView::trusted(request.view());
   if (reply == nullptr || exec.command() != state::number::exec) return request;
+  const std::vector<state::CommandView> all = requests_within(exec.arg(1));
+  if (all.size() != reply->elements.size()) return request;
   PayloadBuilder commands;
-  std::string_view rest = exec.arg(1);
-  for (const resp::Value& one : reply->elements) {
-    if (rest.empty()) return request;
-    const auto queued = state::CommandView::trusted(rest);
-    rest.remove_prefix(queued.size_bytes());
-    if (one.is_error() && one.text.starts_with("OOM")) {
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (const resp::Value& one = reply->elements[i];
+        one.is_error() && one.text.starts_with("OOM")) {
       state::encode_command(commands, state::number::set, 0, {});  // it lacks its arguments
     } else {
-      commands.append(queued.bytes());
+      commands.append(all[i].bytes());
     }
   }
-  return rest.empty() ? exec_request(exec.db(), commands.view()) : request;
+  return exec_request(exec.db(), commands.view());
 }
 
 void replay_step(state::StateData& data, const state::Step& step) {
@@ -116,8 +113,7 @@ bool replies_agree(const resp::Value& a, const resp::Value& b, bool ordered) {
   if (a.kind != b.kind || a.elements.empty()) return false;
   const auto agree = [&](const auto& x, const auto& y) { return replies_agree(x, y, ordered); };
   return std::ranges::equal(a.elements, b.elements, agree) ||
-         (!ordered && std::is_permutation(a.elements.begin(), a.elements.end(), b.elements.begin(),
-                                          b.elements.end()));
+         (!ordered && std::ranges::is_permutation(a.elements, b.elements));
 }
 
 Payload exec_request(uint8_t db, std::string_view commands) {
@@ -207,6 +203,7 @@ state::StateData LoggedTransaction::as_one_server() const {
       }
     }
   }
+  data.now_ms = time_ms;
   return data;
 }
 
@@ -224,7 +221,6 @@ auto TransactionReplay::replays_within_batches(const state::Scope& scope) const
     if (!transaction->holds(scope)) continue;
     const size_t first = replays.size();
     replays.push_back({transaction, transaction->as_one_server()});
-    replays.back().state.now_ms = transaction->time_ms;
     for (const auto& [group, there] : transaction->held) {
       const size_t end = replays.size();
       for (size_t i = first; i < end && replays.size() < replays_max; ++i) {
@@ -241,31 +237,27 @@ auto TransactionReplay::replays_within_batches(const state::Scope& scope) const
 
 std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const resp::Value* reply,
                                                    resp::Protocol protocol, uint64_t least) {
-  const auto view = state::CommandView::trusted(request.view());
-  std::vector<std::string_view> args;
-  view.args(args);
+  const auto [command, db, args] = parts_of_request(request.view());
   state::Scope scope;
-  scope.assign(state::command_table(), *state::command_by_number(view.command()), args);
+  scope.assign(state::command_table(), command, args);
   std::vector<Replay> replays = std::exchange(begun_, {});
   std::erase_if(committed_, [&](const auto& one) { return one->position < least; });
   for (const auto& transaction : committed_) {
     if (!transaction->holds(scope)) continue;
     replays.push_back({transaction, transaction->as_one_server()});
-    replays.back().state.now_ms = transaction->time_ms;
     for (const auto& indexes : transaction->other_indexes) {
       replays.push_back(replays.back());
       replays.back().state.keyspace.set_indexes(indexes);
     }
   }
   other_reply_.clear();
-  const bool runs_script = !scope.sources.empty() ||
-                           state::command_by_number(view.command())->reach == state::Reach::script;
+  const bool runs_script = !scope.sources.empty() || command.reach == state::Reach::script;
   const Payload admitted = without_refused_commands(request, reply);
   std::optional<uint64_t> first;
   const auto try_on = [&](Replay& replay) {
     const LoggedTransaction& transaction = *replay.transaction;
     if (transaction.position < least || !transaction.holds(scope)) return;
-    if (!transaction.guards_hold && view.command() != state::number::exec) return;
+    if (!transaction.guards_hold && command.number != state::number::exec) return;
     const resp::Value expected =
         transaction.guards_hold
             ? reply_of_one_server(replay.state, state::CommandView::trusted(admitted.view()),

@@ -35,7 +35,7 @@ struct LoggedTransaction {
   // before the commit.
   void note_indexes(const state::StateData& control);
   bool holds(const state::Scope& scope) const;
-  // Its keys as they were before it, with the scripts, settings and tables of the control group.
+  // Its keys as they were before it, at its time, with the scripts, settings and tables of the control group.
   state::StateData as_one_server() const;
 
   std::map<GroupId, Held> held;

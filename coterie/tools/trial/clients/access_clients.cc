@@ -32,9 +32,6 @@ class AccessClients::MessageTap final : public Wiretap {
  public:
   MessageTap(AccessClients& clients, const Actor& client) : clients_(clients), client_(client) {}
 
-  void sent(const Words&) override {}
-  void arrived(Index) override {}
-  void answered(const resp::Value&) override {}
   void pushed(const resp::Value& message) override {
     for (size_t area = 0; area < access_areas; ++area) {
       if (message.elements.at(1).text != channel_of_area(area)) continue;
@@ -52,10 +49,7 @@ AccessClients::AccessClients(sim::Simulation& simulation, const Plan& plan)
 
 void AccessClients::start() {
   if (plan_.restricted == 0) return;
-  for (size_t& user : current_users_) {
-    user = users_.size();
-    users_.emplace_back(fmt::format("user{}", user));
-  }
+  for (size_t& user : current_users_) user = add_user();
   administer(add_actor());
   feed(add_actor());
   for (uint32_t i = 0; i < plan_.restricted; ++i) {
@@ -66,6 +60,11 @@ void AccessClients::start() {
         [this, &client](NodeId) { return std::make_unique<MessageTap>(*this, client); });
     go_on(client);
   }
+}
+
+size_t AccessClients::add_user() {
+  users_.emplace_back(fmt::format("user{}", users_.size()));
+  return users_.size() - 1;
 }
 
 void AccessClients::go_on(Actor& client) {
@@ -87,8 +86,7 @@ void AccessClients::administer(Actor& actor) {
   size_t& user = current_users_[actor.random.below(current_users_.size())];
   ask(actor, users_[user].change(actor.random, simulation_.now()), [&](const Response& reply) {
     if (!reply || reply->text.starts_with("UNKNOWN")) {
-      user = users_.size();
-      users_.emplace_back(fmt::format("user{}", user));
+      user = add_user();
     } else if (reply->is_error()) {
       users_[user].withdraw();
     } else {
@@ -285,8 +283,8 @@ void AccessClients::check(const Deed& deed) {
 void AccessClients::check_data(const GroupReplicas& groups) {
   for (size_t area = 0; area < access_areas && plan_.restricted > 0; ++area) {
     const std::string key = list_of_area(area);
-    const Reply list = read_from(groups.state_with(key), 0, {"LRANGE", key, "0", "-1"});
-    for (const resp::Value& token : as_received(list.view()).elements) check(deeds_.at(token.text));
+    const resp::Value list = value_from(groups.state_with(key), 0, {"LRANGE", key, "0", "-1"});
+    for (const resp::Value& token : list.elements) check(deeds_.at(token.text));
   }
 }
 

@@ -54,6 +54,7 @@ class AccessClients : public ActingClients<AccessClients, AccessActor> {
   class MessageTap;
 
   void ask(Actor& actor, Words words, std::function<void(const Response&)> then);
+  size_t add_user();
   void administer(Actor& actor);
   void probe(size_t user);
   void feed(Actor& actor);

@@ -2,9 +2,7 @@
 #include "coterie/tools/trial/clients/collection_client.h"
 
 #include <algorithm>
-#include <memory>
 
-#include "coterie/tools/trial/clients/connection_check.h"
 #include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 #include "coterie/tools/trial/shards/talk.h"
@@ -64,9 +62,7 @@ void CollectionClient::start() {
   key_prefix_ = values_move ? tagged(0, "large-") : "large-";
   end_ = simulation_.now() + plan_.duration;
   connection_.emplace(simulation_, collection_client, simulation_.nodes(), random_.next());
-  connection_->tap([this](NodeId at) {
-    return std::make_unique<ConnectionCheck>(oracle_, uint32_t{collection_client}, at);
-  });
+  check_replies(*connection_, collection_client);
   keep_sending();
 }
 
@@ -80,8 +76,7 @@ void CollectionClient::keep_sending() {
 }
 
 void CollectionClient::send(std::vector<std::string> words) {
-  connection_->command({{}, {}, std::move(words), milliseconds(300)},
-                       [](const workload::Answer&) {});
+  connection_->command({{}, {}, std::move(words), milliseconds(300)});
 }
 
 // The small elements stay the same, so only the bytes of the large one tell two versions apart.

@@ -19,16 +19,10 @@ std::string_view take_until(std::string_view& rest, std::string_view separator) 
 }
 
 DialogueStep read_dialogue_step(std::string_view line) {
-  DialogueStep step{static_cast<size_t>(line.at(0) - 'A'), DialogueStep::Kind{line.at(1)}, {}, {}};
-  line.remove_prefix(2);
   const size_t arrow = line.rfind("=> ");
-  if (arrow != line.npos) step.pattern = line.substr(arrow + 3);
-  std::vector<std::string_view> words;
-  std::deque<std::string> unescaped;
-  const bool is_split = resp::split_words(line.substr(0, arrow), words, unescaped);
-  COTERIE_ASSERT(is_split);
-  step.words.assign(words.begin(), words.end());
-  return step;
+  return {static_cast<size_t>(line.at(0) - 'A'), DialogueStep::Kind{line.at(1)},
+          unquoted_words(line.substr(0, arrow).substr(2)),
+          arrow == line.npos ? "" : line.substr(arrow + 3)};
 }
 
 bool matches_choice(std::string_view pattern, std::string_view text) {
@@ -46,6 +40,14 @@ bool matches_choice(std::string_view pattern, std::string_view text) {
 }
 
 }  // namespace
+
+std::vector<std::string> unquoted_words(std::string_view text) {
+  std::vector<std::string_view> words;
+  std::deque<std::string> unescaped;
+  const bool is_split = resp::split_words(text, words, unescaped);
+  COTERIE_ASSERT(is_split);
+  return {words.begin(), words.end()};
+}
 
 std::vector<Dialogue> read_dialogues(std::string_view text) {
   std::vector<Dialogue> all;
@@ -72,11 +74,9 @@ bool matches_pattern(std::string_view pattern, std::string_view text) {
 std::span<const Dialogue> all_dialogues() {
   static const std::vector<Dialogue> all = [] {
     std::vector<Dialogue> read;
-    for (const std::string_view text :
-         {connection_dialogues, data_dialogues, document_dialogues, operator_dialogues})
-      read.append_range(read_dialogues(text));
-    for (const std::string_view text : {aggregation_dialogues, change_dialogues, json_dialogues,
-                                        query_dialogues, vector_dialogues})
+    for (const std::string_view text : {connection_dialogues, data_dialogues, document_dialogues,
+                                        operator_dialogues, aggregation_dialogues, change_dialogues,
+                                        json_dialogues, query_dialogues, vector_dialogues})
       read.append_range(read_dialogues(text));
     return read;
   }();

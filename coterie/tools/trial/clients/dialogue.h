@@ -49,6 +49,8 @@ struct Dialogue {
   std::vector<DialogueStep> steps = {};
 };
 
+// The words of an inline command. REQUIRES: its quotes are well-formed
+std::vector<std::string> unquoted_words(std::string_view text);
 // Each begins with a line "# name", in which " (data)", " (calm)", " (tour)", " (alone)" and " (singly)" set the
 // flags. The text outlives the result.
 // REQUIRES: it is well-formed

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "coterie/tools/trial/checks/oracle.h"
+#include "coterie/tools/trial/clients/connection_check.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
 
@@ -22,6 +24,12 @@ class TimedClients {
         oracle_(oracle),
         random_(mix_seed(plan.seed, stream)) {}
 
+  // From its next connection on, its replies are compared with those of the oracle.
+  void check_replies(SimClient& client, uint32_t number) {
+    client.tap([this, number](NodeId at) {
+      return std::make_unique<ConnectionCheck>(oracle_, number, at);
+    });
+  }
   void go_to_any_node(SimClient& connection) {
     const NodeId node(1 + random_.below(plan_.nodes));
     connection.begin(random_.next(), node);

@@ -2,6 +2,7 @@
 #include "coterie/tools/trial/clients/recipe_client.h"
 
 #include <algorithm>
+#include <span>
 
 #include <fmt/format.h>
 
@@ -68,34 +69,28 @@ RecipeClient::Words RecipeClient::function(std::string_view verb, const Words& a
 }
 
 void RecipeClient::call(std::string_view verb, const Words& arguments, const Then& then) {
-  workload::Step step;
-  step.words = once(function(verb, arguments));
-  send(step, 3, [this, then](const resp::Value& reply) {
+  send({once(function(verb, arguments))}, 3, [this, then](const resp::Value& reply) {
     if (!reply.text.starts_with("ERR Function not found"))
       return reply.is_error() || random_.chance(0.04) ? end()(reply) : then(reply);
-    workload::Step load;
-    load.words = {"FUNCTION", "LOAD", std::string(functions::library(recipe_).source)};
-    if (edit_) edit_(load.words.back());
-    send(load, 1, end());
+    Words load{"FUNCTION", "LOAD", std::string(functions::library(recipe_).source)};
+    if (edit_) edit_(load.back());
+    send({load}, 1, end());
   });
 }
 
-void RecipeClient::send(const workload::Step& step, int attempts, const Then& then) {
+void RecipeClient::send(const std::vector<Words>& pipeline, int attempts, const Then& then) {
   if (finished_) return;
-  workload::Step patient = step;
-  patient.patience = seconds(1);
-  for (const Words& words : step.ahead)
-    connection_.command({{}, {}, words, patient.patience}, [](const workload::Answer&) {});
-  connection_.command(patient, [this, step, attempts, then](const workload::Answer& answer) {
+  for (const Words& words : std::span(pipeline).first(pipeline.size() - 1))
+    connection_.command({{}, {}, words, seconds(1)});
+  const workload::Step last{{}, {}, pipeline.back(), seconds(1)};
+  connection_.command(last, [=, this](const workload::Answer& answer) {
     if (answer.value) return then(*answer.value);
-    attempts > 1 ? send(step, attempts - 1, then) : end()({});
+    attempts > 1 ? send(pipeline, attempts - 1, then) : end()({});
   });
 }
 
 void RecipeClient::block(const Words& command, const std::function<void()>& then) {
-  workload::Step step;
-  step.words = command;
-  send(step, 1, [then](const resp::Value&) { then(); });
+  send({command}, 1, [then](const resp::Value&) { then(); });
 }
 
 void RecipeClient::block_on_stream(const std::string& stream, const std::string& id,
@@ -186,13 +181,8 @@ void RecipeClient::handle_job(const std::string& id, const std::string& token) {
       return call("renew", {ttl_, id, token},
                   [this, id, token](const resp::Value&) { handle_job(id, token); });
     }
-    workload::Step step;
-    step.ahead = {{"MULTI"},
-                  {"ONERROR", "ROLLBACK"},
-                  once({"INCR", jobs_counter}),
-                  once(function("ack", {id, token}))};
-    step.words = {"EXEC"};
-    send(step, 3, end());
+    const Words count = once({"INCR", jobs_counter}), ack = once(function("ack", {id, token}));
+    send({{"MULTI"}, {"ONERROR", "ROLLBACK"}, count, ack, {"EXEC"}}, 3, end());
   });
 }
 

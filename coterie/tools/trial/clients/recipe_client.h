@@ -34,7 +34,7 @@ class RecipeClient {
   Words function(std::string_view verb, const Words& arguments) const;
   // Each continues with `then`. After an error, or when the client "dies", it begins anew instead.
   void call(std::string_view verb, const Words& arguments, const Then& then);
-  void send(const workload::Step& step, int attempts, const Then& then);
+  void send(const std::vector<Words>& pipeline, int attempts, const Then& then);
   void block(const Words& command, const std::function<void()>& then);
   void block_on_stream(const std::string& stream, const std::string& id, int64_t wait_ms,
                        const std::function<void()>& then);

@@ -9,6 +9,7 @@
 
 #include "coterie/server/state/all_commands.h"
 #include "coterie/tools/trial/checks/data_commands.h"
+#include "coterie/tools/trial/checks/judged_state.h"
 #include "coterie/tools/trial/clients/recipe_client.h"
 #include "coterie/tools/trial/cluster/group_replicas.h"
 
@@ -50,9 +51,7 @@ RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Orac
         mix_seed(mix_seed(plan.seed, 3'701), i), plan.dependent_jobs, edit));
   }
   oracle_.follow_transactions(std::bind_front(&RecipeClients::committed, this));
-  oracle_.follow_all_groups([this](const workload::model::Command& command,
-                                   const resp::Value& reply,
-                                   int64_t now_ms) { executed(command, reply, now_ms); });
+  oracle_.follow_all_groups(std::bind_front(&RecipeClients::executed, this));
 }
 
 RecipeClients::~RecipeClients() = default;
@@ -120,8 +119,7 @@ void RecipeClients::committed(const LoggedTransaction& transaction) {
 
 std::optional<std::string> RecipeClients::check(const GroupReplicas& groups) const {
   const state::State& state = groups.state_with(RecipeClient::jobs_counter);
-  const resp::Value counter =
-      as_received(read_from(state, 0, {"GET", RecipeClient::jobs_counter}).view());
+  const resp::Value counter = value_from(state, 0, {"GET", RecipeClient::jobs_counter});
   const std::string writes = counter.is_null() ? "0" : counter.text;
   if (writes == std::to_string(acknowledged_jobs_)) return std::nullopt;
   return fmt::format("{} jobs are acknowledged, but the writes of {} are made", acknowledged_jobs_,

@@ -2,9 +2,6 @@
 #include "coterie/tools/trial/clients/steady_readers.h"
 
 #include <algorithm>
-#include <memory>
-
-#include "coterie/tools/trial/clients/connection_check.h"
 
 namespace coterie::trial {
 
@@ -32,11 +29,9 @@ void SteadyReaders::read_at(NodeId node) {
   std::vector<std::string> read{"EXISTS", "nothing"};
   if (plan_.shards > 0) {
     read = {"DUMP", oracle_.last_changed_key()};
-    connection.tap([this](NodeId at) {
-      return std::make_unique<ConnectionCheck>(oracle_, uint32_t{number}, at);
-    });
+    check_replies(connection, number);
   }
-  connection.command({{}, {}, read, patience}, [](const workload::Answer&) {});
+  connection.command({{}, {}, read, patience});
   simulation_.after(microseconds(random_.between(2'000, 30'000)), [this, node] { read_at(node); });
 }
 

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/state/all_commands.h"
+#include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/clients/drawn_dialogues.h"
 #include "coterie/tools/trial/cluster/stall.h"
 
@@ -22,8 +22,7 @@ constexpr int64_t tour_attempts_max = 4;
 const state::CommandDefinition* data_command_in(const DialogueStep& step) {
   if (step.kind != DialogueStep::Kind::asks && step.kind != DialogueStep::Kind::repeats)
     return nullptr;
-  const std::vector<std::string_view> words(step.words.begin(), step.words.end());
-  const state::CommandDefinition* command = state::command_table().find(words);
+  const state::CommandDefinition* command = command_named(step.words);
   const bool uses_data = command != nullptr && command->run != nullptr &&
                          command->family <= state::Family::scripting &&
                          !command->has(state::trait_of_views);

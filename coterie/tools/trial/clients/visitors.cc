@@ -50,9 +50,7 @@ bool names_no_cluster(std::string_view reply) {
   return reply.ends_with(std::string(32, '0') + '"');
 }
 
-bool drops_whole_cache(std::string_view pushed) {
-  return pushed.find("invalidate\", nil]") != pushed.npos;
-}
+bool drops_whole_cache(std::string_view pushed) { return pushed.contains("invalidate\", nil]"); }
 
 }  // namespace
 

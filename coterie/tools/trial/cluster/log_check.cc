@@ -23,8 +23,7 @@ bool damages_disks(const Plan& plan) {
 std::optional<std::string> unexplained_complaint(const sim::LogLine& line, const Plan& plan) {
   if (line.level < world::LogLevel::warning) return {};
   const auto says_any = [&](std::initializer_list<std::string_view> phrases) {
-    return std::ranges::any_of(phrases,
-                               [&](auto one) { return line.text.find(one) != std::string::npos; });
+    return std::ranges::any_of(phrases, [&](auto one) { return line.text.contains(one); });
   };
   // These files have two copies, because a loss of power can tear the one that is being written.
   // Only the first write of a history file has no second copy, and a founder makes it before the faults.

@@ -1,5 +1,4 @@
 // See promises.h: what nodes promise to their clients.
-#include <algorithm>
 
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command.h"

@@ -1,6 +1,8 @@
 // See runner.h.
 #include "coterie/tools/trial/cluster/runner.h"
 
+#include <fmt/ranges.h>
+
 namespace coterie::trial {
 
 void Runner::start() {
@@ -19,8 +21,7 @@ void Runner::record_conversation(const std::vector<std::string>& first_command) 
     decisions_->complete = false;
     return;
   }
-  std::string words;
-  for (const std::string& word : first_command) words += (words.empty() ? "" : " ") + word;
+  std::string words = fmt::to_string(fmt::join(first_command, " "));
   constexpr size_t shown_bytes = 60;
   if (words.size() > shown_bytes) words = words.substr(0, shown_bytes) + "...";
   decisions_->conversations.push_back(

@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "coterie/base/assert.h"
 #include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 
@@ -86,46 +85,23 @@ std::vector<GroupId> ServedNode::groups() const {
   return ids;
 }
 
-void ServedNode::on_frame(NodeId from, Payload frame) {
-  if (turns_) turns_->on_frame(from, std::move(frame));
-}
-void ServedNode::on_link(NodeId peer, world::LinkChange change) {
-  if (turns_) turns_->on_link(peer, change);
-}
-void ServedNode::on_slow_link(NodeId from) {
-  if (turns_) turns_->on_slow_link(from);
-}
-void ServedNode::on_wake() {
-  if (turns_) turns_->on_wake();
-}
-
 void ServedNode::end_turn() {
   if (!turns_) return;
   turns_->end_turn();
-  hand_out();
+  std::erase_if(clients_, [](const auto& one) { return hand_out(*one.second); });
   turns_->after_replies();
 }
 
-void ServedNode::hand_out() {
-  for (auto it = clients_.begin(); it != clients_.end();) {
-    Client& client = *it->second;
-    if (!std::exchange(client.touched, false)) {
-      ++it;
-      continue;
-    }
-    std::string bytes;
-    for (const Payload& piece : client.connection->all_output()) bytes += piece.view();
-    client.connection->all_output().clear();
-    client.connection->on_sent();
-    const bool closed = client.connection->closed();
-    if (!bytes.empty() || closed) client.receive(std::move(bytes), closed);
-    if (closed) {
-      client.connection->on_disconnect();
-      it = clients_.erase(it);
-    } else {
-      ++it;
-    }
-  }
+bool ServedNode::hand_out(Client& client) {
+  if (!std::exchange(client.touched, false)) return false;
+  std::string bytes;
+  for (const Payload& piece : client.connection->all_output()) bytes += piece.view();
+  client.connection->all_output().clear();
+  client.connection->on_sent();
+  const bool closed = client.connection->closed();
+  if (!bytes.empty() || closed) client.receive(std::move(bytes), closed);
+  if (closed) client.connection->on_disconnect();
+  return closed;
 }
 
 ServedNode* served_at(sim::Simulation& simulation, NodeId node) {

@@ -25,7 +25,27 @@ inline bool has_local_watch(Duration distant_from) {
   return distant_from < node::usual_distant_from;
 }
 
-class ServedNode final : public world::Process {
+// Passes on what the world tells a node, unless the node could not start.
+class NodeProcess : public world::Process {
+ public:
+  void on_frame(NodeId from, Payload frame) override {
+    if (turns_) turns_->on_frame(from, std::move(frame));
+  }
+  void on_link(NodeId peer, world::LinkChange change) override {
+    if (turns_) turns_->on_link(peer, change);
+  }
+  void on_slow_link(NodeId from) override {
+    if (turns_) turns_->on_slow_link(from);
+  }
+  void on_wake() override {
+    if (turns_) turns_->on_wake();
+  }
+
+ protected:
+  std::optional<server::TurnRunner> turns_;
+};
+
+class ServedNode final : public NodeProcess {
  public:
   // What a client's connection gives back at the end of a turn; `closed`: and then it ends.
   using Receive = std::function<void(std::string bytes, bool closed)>;
@@ -52,10 +72,6 @@ class ServedNode final : public world::Process {
   std::vector<GroupId> groups() const;
   server::Hub& hub() { return hub_; }
 
-  void on_frame(NodeId from, Payload frame) override;
-  void on_link(NodeId peer, world::LinkChange change) override;
-  void on_slow_link(NodeId from) override;
-  void on_wake() override;
   void end_turn() override;
 
  private:
@@ -67,12 +83,11 @@ class ServedNode final : public world::Process {
     bool touched = true;  // as in the server, the output of the others is not looked at
   };
 
-  void hand_out();
+  static bool hand_out(Client& client);  // true: its connection has ended
 
   std::optional<SimulatedAllocator> allocator_;
   server::Hub hub_;
   std::unique_ptr<node::Node> node_;
-  std::optional<server::TurnRunner> turns_;  // none: the node could not start
   std::map<ConnectionNumber, std::unique_ptr<Client>> clients_;
   ConnectionNumber last_ = 0;
 };

@@ -8,7 +8,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/reply.h"
 #include "coterie/server/node/testing/inspect.h"
 
 namespace coterie::trial {
@@ -21,13 +20,13 @@ constexpr double pieces_probability = 0.05;  // that a command arrives in two pi
 constexpr int64_t piece_us_max = 2'000;      // so much later its rest
 constexpr size_t pushed_max = 10'000;        // messages kept until the next answer
 
-std::string encode(const std::vector<std::string>& words) {
-  ReplyBuilder out;  // a command has the form of a reply: an array of bulk strings
-  out.array(words.size());
-  for (const std::string& word : words) out.bulk(word);
-  return out.take().text();
-}
 }  // namespace
+
+std::string encode_request(const std::vector<std::string>& words) {
+  std::string bytes = fmt::format("*{}\r\n", words.size());
+  for (const std::string& word : words) bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
+  return bytes;
+}
 
 SimClient::SimClient(sim::Simulation& simulation, uint32_t number, std::vector<NodeId> nodes,
                      uint64_t seed, Promises* promises)
@@ -51,15 +50,11 @@ void SimClient::begin(uint64_t number, NodeId node) {
 }
 
 void SimClient::command(const workload::Step& step, Done done) {
-  Command& command = under_way_.emplace_back();
-  command.number = ++commands_;
-  command.words = step.words;
-  command.done = std::move(done);
+  Command& command =
+      under_way_.emplace_back(Command{++commands_, step.words, std::move(done), false, {}});
   asked_ = at_;
   simulation_.after(step.patience, [this, number = command.number] {
-    const bool waits = std::any_of(under_way_.begin(), under_way_.end(),
-                                   [&](const Command& one) { return one.number == number; });
-    if (waits) lost();
+    if (std::ranges::contains(under_way_, number, &Command::number)) lost();
   });
   if (connected_ && same_incarnation()) return send(command);
   // It goes out when there is a connection, or ends with the others when they see that theirs has.
@@ -109,7 +104,7 @@ void SimClient::send(Command& command) {
   if (tap_) tap_->sent(command.words);
   if (promises_ != nullptr) command.asked = promises_->asked(command.words);
   sent_until_ = std::max(sent_until_, simulation_.now() + hop);
-  std::string bytes = encode(command.words);
+  std::string bytes = encode_request(command.words);
   if (random_.chance(pieces_probability)) {
     const size_t cut = 1 + random_.below(bytes.size() - 1);
     send_piece(bytes.substr(0, cut));

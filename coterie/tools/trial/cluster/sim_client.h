@@ -24,15 +24,17 @@
 
 namespace coterie::trial {
 
+std::string encode_request(const std::vector<std::string>& words);  // in RESP
+
 // Is told what passes over one connection, in order.
 class Wiretap {
  public:
   virtual ~Wiretap() = default;
-  virtual void sent(const std::vector<std::string>& words) = 0;
+  virtual void sent(const std::vector<std::string>& /*words*/) {}
   // Bytes that the node sent when it had applied the log so far. What they hold follows.
-  virtual void arrived(Index applied) = 0;
+  virtual void arrived(Index /*applied*/) {}
   virtual void pushed(const resp::Value& value) = 0;
-  virtual void answered(const resp::Value& value) = 0;
+  virtual void answered(const resp::Value& /*value*/) {}
 };
 
 class SimClient {
@@ -46,7 +48,8 @@ class SimClient {
   // `make` is called for each connection from now on.
   void tap(std::function<std::unique_ptr<Wiretap>(NodeId)> make) { make_tap_ = std::move(make); }
   // Sends a command. `done` is called once, at a later virtual time.
-  void command(const workload::Step& step, Done done);
+  void command(
+      const workload::Step& step, Done done = [](const workload::Answer&) {});
   // What comes now is conversation `number`, which draws from a stream of its own, and begins at
   // that node unless it is 0, or not among those it knows. Nothing, while others have commands
   // under way.

@@ -2,7 +2,6 @@
 // holds the others up, and by what; then the state of each.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>

@@ -1,8 +1,6 @@
 // See strikes.h.
 #include "coterie/tools/trial/cluster/strikes.h"
 
-#include <algorithm>
-
 namespace coterie::trial {
 
 Strikes::Strikes(const PlannedFault& planned, uint32_t nodes, Instant now)

@@ -1,13 +1,10 @@
 // See lone_feed.h.
 #include "coterie/tools/trial/lone/lone_feed.h"
 
-#include <fmt/format.h>
-
 #include "coterie/base/random.h"
-#include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/execution/command_table.h"
 #include "coterie/tools/trial/changes/mirror.h"
 #include "coterie/tools/trial/checks/data_commands.h"
+#include "coterie/tools/trial/checks/judged_state.h"
 #include "coterie/tools/trial/lone/drawn_requests.h"
 
 namespace coterie::trial::lone {
@@ -38,11 +35,7 @@ class FeedRun {
     return as_received(execute(state_, request_of(words)).replies.back().reply.view());
   }
 
-  resp::Value read(const Words& words) const {
-    const std::vector<std::string_view> all(words.begin(), words.end());
-    const state::CommandDefinition& command = *state::command_table().find(all);
-    return as_received(state_.read(command, 0, std::span(all).subspan(command.name_words)).view());
-  }
+  resp::Value read(const Words& words) const { return value_from(state_, 0, words); }
 
   void apply_some() {
     const std::string request = requests_.next();
@@ -94,7 +87,7 @@ class FeedRun {
     visit_records(state_, [&](uint8_t, const state::Record& record) {
       if (record.key() != "feed") bytes_of_keys_ += record.value.content_bytes();
     });
-    return read_keys([this](const Words& words) { return read(words); }, {""});
+    return read_keys(state_, 0, {""});
   }
 
   Wrong compare() {

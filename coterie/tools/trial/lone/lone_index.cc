@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/long_read.h"
 #include "coterie/tools/trial/checks/data_commands.h"
@@ -137,10 +136,7 @@ class IndexRun {
   }
 
   static std::string answer(const state::State& state, const std::string& request, size_t slice) {
-    const state::CommandView view = state::CommandView::trusted(request);
-    const state::CommandDefinition& command = *state::command_by_number(view.command());
-    std::vector<std::string_view> args;
-    view.args(args);
+    const auto [command, db, args] = parts_of_request(request);
     if (slice == 0) return resp::describe(as_received(state.read(command, 0, args).view()));
     for (state::LongRead read(state, command, 0, args, 0);;) {
       if (const auto reply = read.advance(slice)) return resp::describe(as_received(reply->view()));

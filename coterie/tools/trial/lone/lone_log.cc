@@ -43,10 +43,8 @@ std::string internal_request(uint16_t number, const Words& args) {
 }
 
 std::string describe_request(std::string_view request) {
-  const state::CommandView view = state::CommandView::trusted(request);
-  std::vector<std::string_view> args;
-  view.args(args);
-  return describe(model_command(*state::command_by_number(view.command()), view.db(), args));
+  const auto [command, db, args] = parts_of_request(request);
+  return describe(model_command(command, db, args));
 }
 
 std::string block_for(const state::State& state, NodeId node,

@@ -1,14 +1,12 @@
 // See lone_state.h.
 #include "coterie/tools/trial/lone/lone_state.h"
 
-#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/request_keys.h"
@@ -82,7 +80,7 @@ class LoneRun {
   }
 
   static bool leaves_nothing(std::string_view request, std::string_view reply) {
-    const auto& command = *state::command_by_number(state::CommandView::trusted(request).command());
+    const auto [command, db, args] = parts_of_request(request);
     if (command.kind == state::CommandClass::read) return true;
     const bool may_run_script = command.reach == state::Reach::script;
     return reply.starts_with('-') && (!may_run_script || reply.contains("undone"));
@@ -111,11 +109,8 @@ class LoneRun {
 
   // Permissions, locks and the routing of a command go by the keys that it declares.
   Wrong undeclared_change(std::string_view request) const {
-    const state::CommandView view = state::CommandView::trusted(request);
-    const state::CommandDefinition& command = *state::command_by_number(view.command());
+    const auto [command, db, args] = parts_of_request(request);
     if (command.keys.empty() || command.reach != state::Reach::keys) return {};
-    std::vector<std::string_view> args;
-    view.args(args);
     std::set<std::string_view> written;
     for (const state::ArgumentRun& run : state::keys_of_request(command, args).keys) {
       for (size_t i = 0; i < run.count && state::acl::grants(run.needed, state::acl::Access::write);
@@ -149,13 +144,10 @@ class LoneRun {
   Wrong read() {
     const Words words = requests_.next_read();
     const std::string request = request_of(words, requests_.db());
-    const state::CommandView view = state::CommandView::trusted(request);
-    const state::CommandDefinition& command = *state::command_by_number(view.command());
-    std::vector<std::string_view> args;
-    view.args(args);
+    const auto [command, db, args] = parts_of_request(request);
     const uint64_t chance = random_.next();
-    const Reply reply = calm().read(command, view.db(), args, chance);
-    judged_.judge_read(model_command(command, view.db(), args), reply.view());
+    const Reply reply = calm().read(command, db, args, chance);
+    judged_.judge_read(model_command(command, db, args), reply.view());
     requests_.hear(request, reply.view(), calm().now_ms());
     return twin_.read(request, chance, reply);
   }

@@ -16,12 +16,6 @@ namespace coterie::trial::lone {
 
 namespace {
 
-state::State unobserved_copy(state::State copy) {
-  copy.observe_by(nullptr);
-  copy.report_to(nullptr);
-  return copy;
-}
-
 const state::Record* same_key_in(const state::State& other, uint8_t db, const state::Record& one) {
   return other.data().keyspace.find(db, state::KeyPlace(one.key()), other.now_ms());
 }

@@ -7,11 +7,11 @@
 #include <fmt/format.h>
 
 #include "coterie/base/out_of_memory.h"
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/rewrite_budget.h"
 #include "coterie/server/state/snapshot/snapshot.h"
+#include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 
 namespace coterie::trial::lone {
@@ -33,17 +33,12 @@ bool is_listed_in(std::string_view names, std::string_view name) {
   return std::ranges::contains(words_of(names), name);
 }
 
-const state::CommandDefinition& command_of_request(std::string_view request) {
-  return *state::command_by_number(state::CommandView::trusted(request).command());
-}
-
 // Among equal scores, only a search through the blocks finds a member whose name a stored leaf cannot hold.
 bool has_foreseen_blocks(std::string_view request) {
-  const std::string_view name = command_of_request(request).name;
-  std::vector<std::string_view> args;
-  state::CommandView::trusted(request).args(args);
-  return is_listed_in(commands_with_foreseen_blocks, name) &&
-         !(name.ends_with("rank") && args[1].size() >= state::tree::StoredLeaf::prefix_bytes_max);
+  const auto [command, db, args] = parts_of_request(request);
+  return is_listed_in(commands_with_foreseen_blocks, command.name) &&
+         !(command.name.ends_with("rank") &&
+           args[1].size() >= state::tree::StoredLeaf::prefix_bytes_max);
 }
 
 // It moves every piece, and overwrites what was vacated, so that a stale pointer shows.
@@ -63,11 +58,9 @@ class MovingHeap final : public Heap {
 
 // Whether it names a value that is stored in blocks.
 bool names_blocks(const state::State& state, std::string_view request) {
-  const state::CommandView view = state::CommandView::trusted(request);
-  std::vector<std::string_view> args;
-  view.args(args);
+  const auto [command, db, args] = parts_of_request(request);
   return std::ranges::any_of(args, [&](std::string_view word) {
-    const auto* record = state.data().keyspace.find(view.db(), state::KeyPlace(word), INT64_MIN);
+    const auto* record = state.data().keyspace.find(db, state::KeyPlace(word), INT64_MIN);
     return record != nullptr &&
            (record->value.has_stored_leaves() || record->value.is(state::ValueType::stream));
   });
@@ -138,7 +131,7 @@ Wrong RestlessTwin::apply(const Entry& entry, std::string_view only_request,
   if (effects.replies.size() != 1) return {};  // it has served a waiter
   if (auto wrong = unforeseen_reads(only_request, had_blocks)) return wrong;
   const uint64_t rewritten = cold.rewritten_bytes(state_);
-  const std::string_view name = command_of_request(only_request).name;
+  const std::string_view name = parts_of_request(only_request).command.name;
   if (rewritten <= budget.bytes() || is_listed_in(unforeseeable_commands, name)) return {};
   return fmt::format("{} rewrites {} bytes of stored values, but the budget counts {}",
                      describe_request(only_request), rewritten, budget.bytes());
@@ -154,7 +147,7 @@ void RestlessTwin::fetch_for(std::string_view request, state::WantedValues& want
 }
 
 Wrong RestlessTwin::unforeseen_reads(std::string_view request, bool had_blocks) const {
-  const std::string_view name = command_of_request(request).name;
+  const std::string_view name = parts_of_request(request).command.name;
   if (disk_.reads == 0 || is_listed_in(unforeseeable_commands, name) ||
       (had_blocks && !has_foreseen_blocks(request)))
     return {};
@@ -163,19 +156,15 @@ Wrong RestlessTwin::unforeseen_reads(std::string_view request, bool had_blocks) 
 }
 
 Wrong RestlessTwin::read(const std::string& request, uint64_t chance, const Reply& expected) {
-  const state::CommandView view = state::CommandView::trusted(request);
-  const state::CommandDefinition& command = command_of_request(request);
-  std::vector<std::string_view> args;
-  view.args(args);
+  const auto [command, db, args] = parts_of_request(request);
   if (command.has(state::flag_large_reply) && random_.chance(0.5)) {
-    reads_.push_back(
-        {state::LongRead(state_, command, view.db(), args, chance), request, expected});
+    reads_.push_back({state::LongRead(state_, command, db, args, chance), request, expected});
     return {};
   }
   disk_.values->trim();
   state::WantedValues wanted;
   fetch_for(request, wanted);
-  if (state_.read(command, view.db(), args, chance).view() != expected.view())
+  if (state_.read(command, db, args, chance).view() != expected.view())
     return fmt::format("the twin gives {} another reply", describe_request(request));
   return stores_values_ ? unforeseen_reads(request, names_blocks(state_, request)) : Wrong();
 }

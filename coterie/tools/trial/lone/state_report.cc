@@ -2,6 +2,7 @@
 #include "coterie/tools/trial/lone/state_report.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -63,9 +64,7 @@ std::string state_report(const state::State& state, const Words& topic) {
     return fmt::format("{} {} {}", since(data.settings.backups.taken_ms),
                        since(data.settings.backups.verified_ms), since(state.next_deadline_ms()));
   }
-  std::string text;
-  for (const std::string& row : rows_of_report(data, topic))
-    text += (text.empty() ? "" : ", ") + row;
+  const std::string text = fmt::to_string(fmt::join(rows_of_report(data, topic), ", "));
   return text.empty() ? "none" : text;
 }
 

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/state/all_commands.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/clients/dialogue.h"
 #include "coterie/tools/trial/lone/transcript_client.h"
@@ -16,12 +15,11 @@ namespace coterie::trial::lone {
 namespace {
 
 bool needs_only_state(const DialogueStep& step) {
-  const std::vector<std::string_view> words(step.words.begin(), step.words.end());
-  const state::CommandDefinition* command = state::command_table().find(words);
+  const state::CommandDefinition* command = command_named(step.words);
   return command != nullptr && command->run != nullptr &&
          command->family <= state::Family::scripting &&
-         !std::ranges::contains(words, "WITHCURSOR") &&
-         !std::ranges::contains(words, ";");  // it would divide the request
+         !std::ranges::contains(step.words, "WITHCURSOR") &&
+         !std::ranges::contains(step.words, ";");  // it would divide the request
 }
 
 Wrong hold_transcript(const Dialogue& transcript, Random& random) {

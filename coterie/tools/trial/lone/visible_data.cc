@@ -53,8 +53,7 @@ class Viewer {
                                                    record.deadline_ms())];
       if (value.is(json) && !can(has_documents)) {
         ++data_.changed;
-        digest =
-            state::Value(as_received(read_from(state, db, {"JSON.GET", key}).view()).text).digest();
+        digest = state::Value(value_from(state, db, {"JSON.GET", key}).text).digest();
       } else {
         digest = value.is(stream)     ? of_stream(value.stream().get())
                  : value.has_fields() ? of_fields(value)

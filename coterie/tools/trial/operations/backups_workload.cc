@@ -58,8 +58,7 @@ class BackupsWorkload final : public Workload {
     Talk::Pipeline increments;
     for (uint64_t tag = 0; tag < shared_tags; ++tag)
       increments.push_back({"INCR", tagged(tag, "backed-up")});
-    talk.ask(in_multi(increments), {.elsewhere = true}, [=, this, &talk](const Told& told) {
-      if (!told.ok()) return;
+    talk.attempt(in_multi(increments), {.elsewhere = true}, [=, this, &talk](const Told& told) {
       acknowledged_ = std::max(acknowledged_, told.value.elements.at(0).integer);
       count(talk, backup, left - 1);
     });

@@ -55,13 +55,13 @@ class ChoresWorkload final : public Workload {
         "redis.call('INCR', KEYS[1]) for i = 1, 200000 do end return redis.call('GETDEL', KEYS[1]) "
         "--" +
         key;
-    talk.ask({{"CONFIG", "SET", "script-steps-at-once", "100000"}, {"SCRIPT", "LOAD", source}},
-             [this, &talk, key](const Told& loaded) {
-               if (!loaded.ok()) return;
-               talk.ask({{"EVALSHA", loaded.value.text, "1", key}},
-                        {.elsewhere = true, .may_fail = {"NOSCRIPT", state::script_killed_error}},
-                        [this, &talk](const Told& told) { judge_script(talk, told); });
-             });
+    talk.attempt({{"CONFIG", "SET", "script-steps-at-once", "100000"}, {"SCRIPT", "LOAD", source}},
+                 [this, &talk, key](const Told& loaded) {
+                   talk.ask(
+                       {{"EVALSHA", loaded.value.text, "1", key}},
+                       {.elsewhere = true, .may_fail = {"NOSCRIPT", state::script_killed_error}},
+                       [this, &talk](const Told& told) { judge_script(talk, told); });
+                 });
   }
 
   // A sharded node that has lost the control group cannot learn of new scripts, and has its client send them.
@@ -85,10 +85,8 @@ class ChoresWorkload final : public Workload {
       each_replica(node, [&](const node::Replica& one) {
         before[one.raft().replica()] = one.state().applied();
       });
-    talk.ask(
-        {{"SAVE"}}, {.may_fail = errors_of_save(talk.plan())},
-        [this, &talk, before](const Told& told) {
-          if (!told.ok()) return;
+    talk.attempt(
+        {{"SAVE"}}, {.may_fail = errors_of_save(talk.plan())}, [this, &talk, before](const Told&) {
           each_replica(talk.asked(), [&](const node::Replica& one) {
             const auto applied = before.find(one.raft().replica());
             if (applied != before.end() && one.raft().snapshot().index < applied->second)

@@ -36,9 +36,7 @@ bool Operations::for_each(void (Workload::*action)(Talk&), const std::vector<Nod
   steward_.move_to(nodes);
   return std::ranges::all_of(workloads_, [&](const auto& workload) {
     (*workload.*action)(steward_);
-    return await_([&] {
-      return steward_.done() ? std::nullopt : std::optional(steward_.describe() + " waits");
-    });
+    return await_([&] { return steward_.unfinished(); });
   });
 }
 

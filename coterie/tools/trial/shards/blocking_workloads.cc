@@ -12,10 +12,8 @@ namespace {
 
 // Unique elements are pushed onto three lists, and popped from all three at once. In half of the runs
 // they come in bursts, so that there are backlogs.
-class WaitersWorkload final : public Workload {
+class WaitersWorkload final : public WorkloadInAnyDatabase {
  public:
-  bool takes_any_database() const override { return true; }
-
   // Short runs of another database would hardly come to a backlog behind empty lists.
   void set_up(Talk& talk) override {
     if (shape_of(talk.plan()).database != 0) push(talk, 60, lists - 1);
@@ -101,10 +99,8 @@ class WaitersWorkload final : public Workload {
 
 // A client waits without a timeout for lists of its own, and pushes from elsewhere some time later. One
 // that is never woken does not end, which fails the run. Without faults it must be woken at once.
-class SleepersWorkload final : public Workload {
+class SleepersWorkload final : public WorkloadInAnyDatabase {
  public:
-  bool takes_any_database() const override { return true; }
-
   void converse(Talk& talk) override {
     const std::string name = talk.unique();
     const uint64_t tag = talk.random().below(shared_tags);

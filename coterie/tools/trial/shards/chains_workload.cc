@@ -11,10 +11,8 @@ namespace coterie::trial {
 
 namespace {
 
-class ChainsWorkload final : public Workload {
+class ChainsWorkload final : public WorkloadInAnyDatabase {
  public:
-  bool takes_any_database() const override { return true; }
-
   void converse(Talk& talk) override { talk.random().chance(0.6) ? follow(talk) : drain(talk); }
 
  private:
@@ -49,8 +47,7 @@ class ChainsWorkload final : public Workload {
       first = links.back()[1];
     }
     const char* loops = talk.random().chance(0.005) ? "5500000" : "0";
-    talk.ask(in_multi(links), [=, &talk](const Told& written) {
-      if (!written.ok()) return;
+    talk.attempt(in_multi(links), [=, &talk](const Told&) {
       talk.ask({{"EVAL", follow_source, "0", first, loops}}, [length, &talk](const Told& told) {
         const auto& left = told.value.elements;
         if (told.ok() && left.at(0).integer != -2 && std::ranges::count(left, left[0]) != length)
@@ -66,8 +63,7 @@ class ChainsWorkload final : public Workload {
     fill.emplace_back(talk.random().chance(0.2) ? 70'000 : 5'000, 'x');  // it stays with its owner
     const Talk::Words script{"EVAL",          drain_source,   "1", fill[1], std::to_string(jobs),
                              fresh_key(talk), fresh_key(talk)};
-    talk.ask({fill}, [=, &talk](const Told& filled) {
-      if (!filled.ok()) return;
+    talk.attempt({fill}, [=, &talk](const Told&) {
       talk.ask({script}, [jobs, &talk](const Told& told) {
         int64_t next = 1;
         for (const resp::Value& job : told.value.elements) next += job.integer == next ? 1 : 0;

@@ -1,6 +1,5 @@
 // Commands that concern all groups: counting and flushing a database, and changes of the catalog.
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <map>
 #include <set>
@@ -63,8 +62,7 @@ class CensusWorkload final : public Workload {
     const bool exact = talk.random().chance(0.3);
     Talk::Pipeline pipeline{select_, {"DBSIZE"}};
     if (exact) pipeline = {select_, {"MULTI"}, {"DBSIZE"}, {"EXEC"}};
-    talk.ask(pipeline, [this, &talk, exact, ended = renames_ended_](const Told& told) {
-      if (!told.ok()) return;
+    talk.attempt(pipeline, [this, &talk, exact, ended = renames_ended_](const Told& told) {
       const int64_t keys = (exact ? told.value.elements.at(0) : told.value).integer;
       if (!may_find(keys - std::ssize(population_), exact ? renames_begun_ : ended))
         talk.wrong(fmt::format("DBSIZE counts {} of {} keys", keys, population_.size() + 1));
@@ -72,8 +70,7 @@ class CensusWorkload final : public Workload {
   }
 
   void list(Talk& talk) {
-    talk.ask({select_, {"KEYS", "*"}}, [this, &talk, ended = renames_ended_](const Told& told) {
-      if (!told.ok()) return;
+    talk.attempt({select_, {"KEYS", "*"}}, [this, &talk, ended = renames_ended_](const Told& told) {
       std::vector<std::string> found;
       for (const resp::Value& key : told.value.elements)
         (key.text.ends_with(rover) ? rover_ : found.emplace_back()) = key.text;
@@ -87,19 +84,19 @@ class CensusWorkload final : public Workload {
   }
 
   void scan(Talk& talk, const std::string& cursor, const std::set<std::string>& so_far) {
-    talk.ask({select_, {"SCAN", cursor, "COUNT", "4"}}, [this, &talk, so_far](const Told& told) {
-      if (!told.ok()) return;
-      std::set<std::string> found = so_far;
-      for (const resp::Value& key : told.value.elements.at(1).elements) {
-        if (!key.text.ends_with(rover)) found.insert(key.text);
-      }
-      const std::string next = told.value.elements[0].text;
-      // Slots move between the calls.
-      if (next != "0")
-        return talk.after(milliseconds(5), [=, this, &talk] { scan(talk, next, found); });
-      if (!std::ranges::equal(found, population_))
-        talk.wrong(fmt::format("SCAN finds {} of {} keys", found.size(), population_.size()));
-    });
+    talk.attempt(
+        {select_, {"SCAN", cursor, "COUNT", "4"}}, [this, &talk, so_far](const Told& told) {
+          std::set<std::string> found = so_far;
+          for (const resp::Value& key : told.value.elements.at(1).elements) {
+            if (!key.text.ends_with(rover)) found.insert(key.text);
+          }
+          const std::string next = told.value.elements[0].text;
+          // Slots move between the calls.
+          if (next != "0")
+            return talk.after(milliseconds(5), [=, this, &talk] { scan(talk, next, found); });
+          if (!std::ranges::equal(found, population_))
+            talk.wrong(fmt::format("SCAN finds {} of {} keys", found.size(), population_.size()));
+        });
   }
 
   const Talk::Words select_{"SELECT", "3"};
@@ -123,14 +120,11 @@ class FlushesWorkload final : public Workload {
  private:
   void write(Talk& talk) {
     const std::string value = talk.unique();
-    Talk::Words words{"MSET"};
-    for (uint64_t tag = 0; tag < shared_tags; ++tag)
-      words.insert(words.end(), {tagged(tag, "flushed"), value});
-    talk.ask({select_, words}, [this, value](const Told& told) {
-      if (!told.ok()) return;
-      written_[value] = told.returned;
-      last_write_ = std::max(last_write_, told.called);
-    });
+    talk.attempt({select_, set_tagged(shared_tags, "flushed", value)},
+                 [this, value](const Told& told) {
+                   written_[value] = told.returned;
+                   last_write_ = std::max(last_write_, told.called);
+                 });
   }
 
   void flush(Talk& talk) {
@@ -146,7 +140,6 @@ class FlushesWorkload final : public Workload {
   void read(Talk& talk) {
     const auto judge = [this, &talk, flushed = flush_called_,
                         written = last_write_](const Told& told) {
-      if (!told.ok()) return;
       const auto& values = told.value.elements;
       if (!std::ranges::all_of(values, [&](const auto& value) { return value == values[0]; }))
         return talk.wrong("a flush or a write has missed a key: " + resp::describe(told.value));
@@ -156,7 +149,7 @@ class FlushesWorkload final : public Workload {
       if (values[0].is_null() && open_flushes_ == 0 && flush_returned_ < written)
         talk.wrong("keys are gone, and nobody has flushed them");
     };
-    talk.ask({select_, on_tagged("MGET", shared_tags, "flushed")}, judge);
+    talk.attempt({select_, on_tagged("MGET", shared_tags, "flushed")}, judge);
   }
 
   const Talk::Words select_{"SELECT", "4"};
@@ -201,8 +194,7 @@ class CatalogWorkload final : public Workload {
   void change_user(Talk& talk, const std::string& name, int64_t version) {
     const Talk::Words change{"ACL",    "SETUSER", name,        "on",
                              "nopass", "+@all",   "resetkeys", fmt::format("~*:{}", version)};
-    talk.ask({change}, [=, this, &talk](const Told& told) {
-      if (!told.ok()) return;
+    talk.attempt({change}, [=, this, &talk](const Told&) {
       const int64_t revoked = std::exchange(granted_[name], version);
       if (revoked == 0) return;
       const std::string key = tagged(talk.random().below(shared_tags), fmt::format(":{}", revoked));

@@ -11,10 +11,8 @@ namespace {
 
 // Amounts move between accounts whose sum is 0, and a ledger counts the transfers. Twins are written
 // and deleted together.
-class AccountsWorkload final : public Workload {
+class AccountsWorkload final : public WorkloadInAnyDatabase {
  public:
-  bool takes_any_database() const override { return true; }
-
   void converse(Talk& talk) override {
     const uint64_t what = talk.random().below(12);
     if (what < 5) return transfer(talk, what);
@@ -72,7 +70,6 @@ class AccountsWorkload final : public Workload {
       read.insert(read.begin() + 1, {"return redis.call('MGET', unpack(ARGV))", "0"});
     }
     const auto judge = [this, &talk, least = certain_](const Told& told) {
-      if (!told.ok()) return;
       int64_t sum = 0;
       for (size_t i = 0; i < accounts; ++i) sum += number_in(told.value.elements.at(i));
       if (sum != 0) talk.wrong("the accounts do not add up to 0: " + resp::describe(told.value));
@@ -82,7 +79,7 @@ class AccountsWorkload final : public Workload {
                                least, possible_));
       }
     };
-    insist ? talk.insist({read}, {}, judge) : talk.ask({read}, judge);
+    insist ? talk.insist({read}, {}, judge) : talk.attempt({read}, judge);
   }
 
   static void write_twins(Talk& talk) {
@@ -92,10 +89,8 @@ class AccountsWorkload final : public Workload {
           talk.wrong(fmt::format("DEL finds {} of {} twins", told.value.integer, twins));
       });
     }
-    Talk::Words write{talk.random().chance(0.3) ? "MSETNX" : "MSET"};
-    const std::string value = talk.unique();
-    for (uint64_t tag = 0; tag < twins; ++tag)
-      write.insert(write.end(), {tagged(tag, "twin"), value});
+    Talk::Words write = set_tagged(twins, "twin", talk.unique());
+    if (talk.random().chance(0.3)) write[0] = "MSETNX";
     talk.ask({write});
   }
 
@@ -105,10 +100,8 @@ class AccountsWorkload final : public Workload {
 
 // The same items are at all times in three lists, and also in three sets. One of three keys holds a
 // baton. With long values the collections are too large to be fetched with their locks.
-class ItemsWorkload final : public Workload {
+class ItemsWorkload final : public WorkloadInAnyDatabase {
  public:
-  bool takes_any_database() const override { return true; }
-
   void set_up(Talk& talk) override {
     Talk::Pipeline fill;
     for (uint64_t i = 0; i < items; ++i) {
@@ -145,7 +138,7 @@ class ItemsWorkload final : public Workload {
           if (told.ok()) judge(talk, "SUNION", {told.value});
         });
       default:
-        return talk.ask(read_all(), [this, &talk](const Told& told) { judge_all(talk, told); });
+        return talk.attempt(read_all(), [this, &talk](const Told& told) { judge_all(talk, told); });
     }
   }
 
@@ -164,7 +157,6 @@ class ItemsWorkload final : public Workload {
   }
 
   void judge_all(Talk& talk, const Told& told) const {
-    if (!told.ok()) return;
     const auto& replies = told.value.elements;
     if (replies.at(0).integer != 1)
       talk.wrong(fmt::format("there are {} batons instead of one", replies[0].integer));

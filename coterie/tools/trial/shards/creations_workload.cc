@@ -22,10 +22,8 @@ std::vector<std::string> keys_of_one_bucket() {
   return keys;
 }
 
-class CreationsWorkload final : public Workload {
+class CreationsWorkload final : public WorkloadInAnyDatabase {
  public:
-  bool takes_any_database() const override { return true; }
-
   void converse(Talk& talk) override {
     const std::string key = any_key(talk), other = any_key(talk);
     Talk::Pipeline visit{{"SET", key, "x"}, {"DEL", key}};
@@ -33,13 +31,10 @@ class CreationsWorkload final : public Workload {
       visit = in_multi({{"MSET", key, "x", other, "x"}, {"DEL", key, other}});
     if (talk.random().chance(0.8)) return talk.ask(visit);
     if (talk.random().chance(0.3)) return watch_quiet_key(talk);
-    talk.ask({{"WATCH", key}}, [=, &talk](const Told& watched) {
-      if (!watched.ok()) return;
+    talk.attempt({{"WATCH", key}}, [=, &talk](const Told&) {
       talk.ask_all(visit, {.elsewhere = true}, [=, &talk](const std::vector<Told>& visited) {
         const bool has_changed = visited.front().ok() && visited.back().ok();
-        // Its slot may move in this pause.
-        talk.after(milliseconds(talk.random().between(0, 100)),
-                   [=, &talk] { execute(talk, key, has_changed); });
+        execute(talk, key, has_changed);
       });
     });
   }
@@ -53,18 +48,17 @@ class CreationsWorkload final : public Workload {
   // The connection's check judges the reply.
   static void watch_quiet_key(Talk& talk) {
     const std::string key = any_key(talk);
-    talk.ask({{"WATCH", tagged(talk.random().below(shared_tags), "quiet")}},
-             [=, &talk](const Told& watched) {
-               if (!watched.ok()) return;
-               talk.after(milliseconds(talk.random().between(0, 100)),
-                          [=, &talk] { execute(talk, key, false); });
-             });
+    talk.attempt({{"WATCH", tagged(talk.random().below(shared_tags), "quiet")}},
+                 [=, &talk](const Told&) { execute(talk, key, false); });
   }
 
   static void execute(Talk& talk, const std::string& key, bool has_changed) {
-    talk.ask(in_multi({{"DEL", key}}), {.same_connection = true}, [=, &talk](const Told& told) {
-      if (has_changed && told.ok())
-        talk.wrong(fmt::format("WATCH has missed that the key {} came and went", key));
+    // Its slot may move in this pause.
+    talk.after(milliseconds(talk.random().between(0, 100)), [=, &talk] {
+      talk.ask(in_multi({{"DEL", key}}), {.same_connection = true}, [=, &talk](const Told& told) {
+        if (has_changed && told.ok())
+          talk.wrong(fmt::format("WATCH has missed that the key {} came and went", key));
+      });
     });
   }
 };

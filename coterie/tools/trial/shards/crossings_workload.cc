@@ -40,10 +40,8 @@ const CrossingType& some_crossing_type(Random& random) {
   return all[random.below(std::size(all))];
 }
 
-class CrossingsWorkload final : public Workload {
+class CrossingsWorkload final : public WorkloadInAnyDatabase {
  public:
-  bool takes_any_database() const override { return true; }
-
   void converse(Talk& talk) override {
     constexpr std::string_view of_any_type[] = {"RENAME A B", "RENAMENX A B", "COPY A B",
                                                 "COPY A B REPLACE"};

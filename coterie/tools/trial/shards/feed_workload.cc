@@ -23,18 +23,11 @@ class FeedsWorkload final : public Workload {
   void converse(Talk& talk) override {
     const uint64_t what = talk.random().below(8), tag = talk.random().below(counters);
     if (what < 2 && !reading_) return read(talk, false);
-    if (what < 4) {
-      Talk::Words write{"MSET"};
-      const std::string value = talk.unique();
-      for (uint64_t i = 0; i < triplets; ++i)
-        write.insert(write.end(), {tagged(i, "fed-triplet"), value});
-      return talk.ask({write});
-    }
+    if (what < 4) return talk.ask({set_tagged(triplets, "fed-triplet", talk.unique())});
     const std::string counter = tagged(tag, "fed");
     Talk::Pipeline raise{{"INCR", counter}};
     if (what < 6) raise = in_multi({raise[0], {"INCR", tagged((tag + 1) % counters, "fed")}});
-    talk.ask(raise, [this, counter](const Told& told) {
-      if (!told.ok()) return;
+    talk.attempt(raise, [this, counter](const Told& told) {
       const resp::Value& value = told.value.elements.empty() ? told.value : told.value.elements[0];
       acknowledged_[counter] = std::max(acknowledged_[counter], value.integer);
     });

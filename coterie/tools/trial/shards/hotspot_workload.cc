@@ -1,6 +1,5 @@
 // Plain writes and transactions of each kind all raise one counter, so they queue for its lock. No two get the
 // same number, and none gets a lower one than was acknowledged before it was sent.
-#include <algorithm>
 #include <set>
 
 #include <fmt/format.h>
@@ -11,10 +10,8 @@ namespace coterie::trial {
 
 namespace {
 
-class HotspotWorkload final : public Workload {
+class HotspotWorkload final : public WorkloadInAnyDatabase {
  public:
-  bool takes_any_database() const override { return true; }
-
   void converse(Talk& talk) override {
     const std::string other = tagged(1 + talk.random().below(shared_tags - 1), "beside");
     const uint64_t what = talk.random().below(10);

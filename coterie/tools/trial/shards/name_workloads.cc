@@ -107,8 +107,7 @@ class MessagesWorkload final : public Workload {
   }
 
   static void listen(Talk& talk, const Progress& before) {
-    talk.ask({{"PING"}}, as_subscriber, [before, &talk](const Told& told) {
-      if (!told.ok()) return;
+    talk.attempt({{"PING"}}, as_subscriber, [before, &talk](const Told& told) {
       Progress now = before;
       const bool is_calm = talk.plan().faults.empty() && !talk.plan().zones;
       for (const resp::Value& message : told.pushed) {

@@ -40,10 +40,7 @@ class PipelinesWorkload final : public Workload {
 
   void create(Talk& talk) {
     const std::string name = "fresh" + talk.unique();
-    Talk::Words mset{"MSET"};
-    for (uint64_t tag = 0; tag < shared_tags; ++tag)
-      mset.insert(mset.end(), {tagged(tag, name), "x"});
-    talk.ask({select_, mset}, [this, &talk, name](const Told& told) {
+    talk.ask({select_, set_tagged(shared_tags, name, "x")}, [this, &talk, name](const Told& told) {
       if (told.ok() && !told.value.is_error()) scan(talk, name, "0", {});
     });
   }
@@ -52,7 +49,6 @@ class PipelinesWorkload final : public Workload {
   void scan(Talk& talk, const std::string& name, const std::string& cursor,
             const std::set<std::string>& so_far) {
     const auto go_on = [this, &talk, name, so_far](const Told& told) {
-      if (!told.ok()) return;
       std::set<std::string> found = so_far;
       for (const resp::Value& key : told.value.elements.at(1).elements) found.insert(key.text);
       if (const std::string& next = told.value.elements[0].text; next != "0")
@@ -61,8 +57,8 @@ class PipelinesWorkload final : public Workload {
         talk.wrong(fmt::format("SCAN finds {} of {} acknowledged keys", found.size(), shared_tags));
       talk.ask({select_, on_tagged("DEL", shared_tags, name)});
     };
-    talk.ask({select_, {"SCAN", cursor, "MATCH", "*" + name, "COUNT", "1000"}}, {.elsewhere = true},
-             go_on);
+    talk.attempt({select_, {"SCAN", cursor, "MATCH", "*" + name, "COUNT", "1000"}},
+                 {.elsewhere = true}, go_on);
   }
 
   const Talk::Words select_{"SELECT", "9"};

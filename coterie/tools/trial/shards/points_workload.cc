@@ -96,9 +96,7 @@ class PointsWorkload final : public Workload {
   }
 
   static void judge(Talk& talk, const Round& round) {
-    const auto is_logged = [&](const std::string& marker) {
-      return round.logs.find(marker) != std::string::npos;
-    };
+    const auto is_logged = [&](const std::string& marker) { return round.logs.contains(marker); };
     const auto missing = std::ranges::find_if_not(round.markers, is_logged);
     if (static_cast<size_t>(missing - round.markers.begin()) < round.required)
       return talk.wrong(fmt::format("a point lacks the acknowledged write of {}", *missing));

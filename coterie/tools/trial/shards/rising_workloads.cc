@@ -13,10 +13,8 @@ namespace coterie::trial {
 namespace {
 
 // Each answer is compared with the highest that was known when its command was sent.
-class TokensWorkload final : public Workload {
+class TokensWorkload final : public WorkloadInAnyDatabase {
  public:
-  bool takes_any_database() const override { return true; }
-
   void converse(Talk& talk) override {
     const uint64_t tag = talk.random().below(shared_tags), what = talk.random().below(10);
     if (what < 4) return take_token(talk, tag, what == 0);
@@ -33,8 +31,7 @@ class TokensWorkload final : public Workload {
     const std::string key = tagged(tag, "token");
     Talk::Pipeline pipeline{{"SET", key, talk.unique(), "TOKEN"}};
     if (across) pipeline = in_multi({pipeline[0], {"DEL", tagged(tag + 1, "token")}});
-    talk.ask(pipeline, [=, this, &talk, before = tokens_[tag]](const Told& told) {
-      if (!told.ok()) return;
+    talk.attempt(pipeline, [=, this, &talk, before = tokens_[tag]](const Told& told) {
       const int64_t token = (across ? told.value.elements.at(0) : told.value).integer;
       if (token <= before)
         talk.wrong(fmt::format("the key {} gives token {} after token {}", key, token, before));
@@ -47,14 +44,14 @@ class TokensWorkload final : public Workload {
     const uint64_t other = across ? (tag + 1) % shared_tags : tag;
     const int64_t before = std::max(times_[tag], times_[other]);
     const std::string key = tagged(tag, "clock");
-    talk.ask({{"EVAL", time_source, "2", key, tagged(other, "clock")}},
-             [=, this, &talk](const Told& told) {
-               if (!told.ok()) return;
-               const int64_t time = told.value.integer;
-               if (time < before)
-                 talk.wrong(fmt::format("time goes back by {} ms for {}", before - time, key));
-               for (const uint64_t one : {tag, other}) times_[one] = std::max(times_[one], time);
-             });
+    talk.attempt({{"EVAL", time_source, "2", key, tagged(other, "clock")}},
+                 [=, this, &talk](const Told& told) {
+                   const int64_t time = told.value.integer;
+                   if (time < before)
+                     talk.wrong(fmt::format("time goes back by {} ms for {}", before - time, key));
+                   for (const uint64_t one : {tag, other})
+                     times_[one] = std::max(times_[one], time);
+                 });
   }
 
   // The resource guards keys of all groups.
@@ -63,18 +60,18 @@ class TokensWorkload final : public Workload {
     const size_t age = talk.random().below(std::min<size_t>(given_.size(), 3));
     const int64_t token = given_[given_.size() - 1 - age];
     shown_ = std::max(shown_, token);
-    talk.ask({{"FENCE", tagged(1, "guard"), std::to_string(token), "INCR", tagged(tag, "guarded")}},
-             [this, &talk, token, before = accepted_](const Told& told) {
-               if (!told.ok()) return;
-               if (told.value.is_error()) {
-                 if (token >= shown_)
-                   talk.wrong(fmt::format("FENCE refuses the newest token, {}", token));
-                 return;
-               }
-               if (token < before)
-                 talk.wrong(fmt::format("FENCE accepts token {} after token {}", token, before));
-               accepted_ = std::max(accepted_, token);
-             });
+    talk.attempt(
+        {{"FENCE", tagged(1, "guard"), std::to_string(token), "INCR", tagged(tag, "guarded")}},
+        [this, &talk, token, before = accepted_](const Told& told) {
+          if (told.value.is_error()) {
+            if (token >= shown_)
+              talk.wrong(fmt::format("FENCE refuses the newest token, {}", token));
+            return;
+          }
+          if (token < before)
+            talk.wrong(fmt::format("FENCE accepts token {} after token {}", token, before));
+          accepted_ = std::max(accepted_, token);
+        });
   }
 
   std::array<int64_t, shared_tags> tokens_ = {}, times_ = {};
@@ -84,10 +81,8 @@ class TokensWorkload final : public Workload {
 
 // Keys of several groups get one deadline, which is about to pass. A transaction sees all of them or
 // none, and one that changes them does not bring an expired key back without its deadline.
-class DeadlinesWorkload final : public Workload {
+class DeadlinesWorkload final : public WorkloadInAnyDatabase {
  public:
-  bool takes_any_database() const override { return true; }
-
   void converse(Talk& talk) override {
     if (talk.random().chance(0.3)) return read(talk);
     const int64_t ms = talk.random().between(1, 12);
@@ -116,9 +111,8 @@ class DeadlinesWorkload final : public Workload {
     Talk::Pipeline reads;
     for (uint64_t tag = 0; tag < keys; ++tag)
       reads.push_back({"PEXPIRETIME", tagged(tag, "brief")});
-    talk.ask(in_multi(reads), [&talk](const Told& told) {
+    talk.attempt(in_multi(reads), [&talk](const Told& told) {
       const auto& deadlines = told.value.elements;
-      if (!told.ok()) return;
       if (std::ranges::count(deadlines, deadlines.at(0)) != keys || deadlines[0].integer == -1)
         talk.wrong("keys that were given one deadline have " + resp::describe(told.value));
     });

@@ -85,16 +85,13 @@ Talk::Words ShardOperator::words_for(const PlannedShardChange& change,
 
 void ShardOperator::send(Talk::Words words) {
   if (words.empty()) return;
-  workload::Step step;
-  step.words = {"COTERIE", "SHARD"};
-  step.words.insert(step.words.end(), words.begin(), words.end());
-  step.patience = milliseconds(500);
+  words.insert(words.begin(), {"COTERIE", "SHARD"});
   auto free = std::ranges::find_if_not(connections_, &SimClient::busy);
   if (free == connections_.end()) {
     const auto number = static_cast<uint32_t>(first_client + connections_.size());
     free = connections_.insert(free, setting_.connect(number));
   }
-  (*free)->command(step, [this](const workload::Answer& answer) {
+  (*free)->command({{}, {}, words, milliseconds(500)}, [this](const workload::Answer& answer) {
     if (answer.value && !answer.value->is_error()) ++acknowledged_;
   });
 }

@@ -1,7 +1,6 @@
 // See sharding.h.
 #include "coterie/tools/trial/shards/sharding.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "coterie/server/state/sharding/shard_state.h"
@@ -63,9 +62,7 @@ void Sharding::move_to(const std::vector<NodeId>& nodes) {
 }
 
 bool Sharding::await_steward() {
-  return await_([&] {
-    return steward_.done() ? std::nullopt : std::optional(steward_.describe() + " waits");
-  });
+  return await_([&] { return steward_.unfinished(); });
 }
 
 bool Sharding::for_each_workload(void (Workload::*action)(Talk&)) {

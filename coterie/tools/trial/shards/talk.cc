@@ -109,8 +109,7 @@ void Talk::ask_all(const Pipeline& pipeline, How how, ThenAll then) {
   // Any pipeline may be the first on a new connection.
   if (database_ != 0) {
     connection.command(
-        {{}, {}, {"SELECT", std::to_string(database_)}, patience, how.same_connection},
-        [](const workload::Answer&) {});
+        {{}, {}, {"SELECT", std::to_string(database_)}, patience, how.same_connection});
   }
   for (const Words& words : pipeline) {
     const auto done = [this, asked, words, how, called = now(),
@@ -154,6 +153,12 @@ Told Talk::told(const Words& words, const workload::Answer& answer, Instant call
   return result;
 }
 
+void Talk::attempt(const Pipeline& pipeline, How how, Then then) {
+  ask(pipeline, std::move(how), [then = std::move(then)](const Told& last) {
+    if (last.ok()) then(last);
+  });
+}
+
 void Talk::insist(const Pipeline& pipeline, How how, Then then) {
   ask(pipeline, how, [this, pipeline, how, then = std::move(then)](const Told& last) {
     if (!last.ok()) return after(milliseconds(20), [=, this] { insist(pipeline, how, then); });
@@ -178,6 +183,10 @@ std::string Talk::describe() const {
                      last_asked_, connection_->at());
 }
 
+std::optional<std::string> Talk::unfinished() const {
+  return done() ? std::nullopt : std::optional(describe() + " waits");
+}
+
 std::string Talk::unique() { return fmt::format("{}-{}-{}", number_, conversation_, ++values_); }
 
 std::string tagged(uint64_t tag, std::string_view name) {
@@ -188,6 +197,12 @@ std::string tagged(uint64_t tag, std::string_view name) {
 Talk::Words on_tagged(std::string command, uint64_t count, std::string_view name) {
   Talk::Words words{std::move(command)};
   for (uint64_t tag = 0; tag < count; ++tag) words.push_back(tagged(tag, name));
+  return words;
+}
+
+Talk::Words set_tagged(uint64_t count, std::string_view name, const std::string& value) {
+  Talk::Words words{"MSET"};
+  for (uint64_t tag = 0; tag < count; ++tag) words.insert(words.end(), {tagged(tag, name), value});
   return words;
 }
 

@@ -29,6 +29,11 @@ class Workload {
   virtual void close(Talk&) {}  // once, when all is healed and the clients have ended
 };
 
+class WorkloadInAnyDatabase : public Workload {
+ public:
+  bool takes_any_database() const final { return true; }
+};
+
 struct Told {
   // An error that a workload may expect, such as STALETOKEN, counts as `ok`. An EXEC that was
   // refused or aborted has `failed`.
@@ -70,6 +75,7 @@ class Talk final : public Runner {
   void finish() override { finishing_ = true; }
   // Nothing is under way. A conversation ends when that is so.
   bool done() const override { return under_way_ == 0; }
+  std::optional<std::string> unfinished() const;  // in words; none: done()
   void move_to(const std::vector<NodeId>& nodes) override;
   std::string describe() const override;
 
@@ -80,6 +86,9 @@ class Talk final : public Runner {
   void ask(const Pipeline& pipeline, Then then = {}) { ask(pipeline, {}, std::move(then)); }
   void ask(const Pipeline& pipeline, How how, Then then);
   void ask_all(const Pipeline& pipeline, How how, ThenAll then);
+  // `then` is called only if the last command succeeds.
+  void attempt(const Pipeline& pipeline, Then then) { attempt(pipeline, {}, std::move(then)); }
+  void attempt(const Pipeline& pipeline, How how, Then then);
   // Repeats the pipeline until its last command succeeds.
   void insist(const Pipeline& pipeline, How how, Then then = {});
   void after(Duration pause, std::function<void()> then);
@@ -113,6 +122,8 @@ class Talk final : public Runner {
 std::string tagged(uint64_t tag, std::string_view name);
 // `command` followed by the keys "{t0}name" to "{t<count - 1>}name".
 Talk::Words on_tagged(std::string command, uint64_t count, std::string_view name);
+// MSET of those keys to one value.
+Talk::Words set_tagged(uint64_t count, std::string_view name, const std::string& value);
 // The commands between MULTI and EXEC.
 Talk::Pipeline in_multi(Talk::Pipeline commands);
 // None: it is no reply to COTERIE BACKUP.

@@ -59,8 +59,7 @@ class TenantsWorkload final : public Workload {
         {{"EVAL", "for _, key in ipairs(KEYS) do redis.call('SET', key, ARGV[1]) end return 1", "2",
           first, second, value}}};
     talk.ask(requests[kind], [&talk, &tenant, kind](const Told& told) {
-      tenant.is_full =
-          told.value.is_error() && told.value.text.find("the quota") != std::string::npos;
+      tenant.is_full = told.value.is_error() && told.value.text.contains("the quota");
       if (told.ok() && !told.value.is_error()) tenant.stored += kind > 0 ? 2 : 1;
       if (!told.ok() && !told.failed()) tenant.in_doubt += kind > 0 ? 2 : 1;
       judge(talk, tenant);

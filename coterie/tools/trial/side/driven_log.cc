@@ -155,13 +155,13 @@ void DrivenLog::append(Index first) {
     // It barely fits into a usual segment, or barely into one of its own.
     if (options_.segment_bytes <= (16u << 10) && random_.chance(0.03))
       bytes = options_.segment_bytes - 4'096 * random_.below(2) - random_.below(160);
-    Entry header;
-    header.group = group_;
-    header.kind = random_.chance(0.1) ? EntryKind::membership : EntryKind::commands;
-    header.feature_level = 1;
-    header.term = term_;
-    header.index = first + entries.size();
-    header.stamp_ms = static_cast<int64_t>(++entries_made_);
+    const Entry header{.group = group_,
+                       .kind = random_.chance(0.1) ? EntryKind::membership : EntryKind::commands,
+                       .feature_level = 1,
+                       .term = term_,
+                       .index = first + entries.size(),
+                       .stamp_ms = static_cast<int64_t>(++entries_made_),
+                       .bytes = {}};
     model_.write(number_, entries.emplace_back(make_entry(header, std::string(bytes, 'e'))));
   }
   log_->write(number_, hard_state_in(term_), entries);

@@ -1,5 +1,4 @@
 // The incidents (incidents.h) about who belongs to a cluster, and may serve.
-#include <algorithm>
 
 #include <fmt/format.h>
 

@@ -24,24 +24,13 @@ constinit Rehearsal given_rehearsal = nullptr;
 std::optional<std::string> run_bare_raft(uint64_t seed) {
   Random random(seed);
   raft::ChaosOptions options{.seed = random.next(), .beats = random.chance(0.5)};
-  switch (random.below(6)) {
-    case 0:
-    case 1:
-      options.changes_members = true;
-      break;
-    case 2:
-    case 3:
-      options.early_commits = true;
-      options.length = seconds(3);
-      break;
-    case 4:
-      options.slow_disks = true;
-      options.length = seconds(20);
-      break;
-    default:
-      options.has_witness = random.chance(0.7);
-      break;
-  }
+  const uint64_t variant = random.below(6);
+  options.changes_members = variant < 2;
+  options.early_commits = variant == 2 || variant == 3;
+  options.slow_disks = variant == 4;
+  options.has_witness = variant == 5 && random.chance(0.7);
+  if (options.early_commits) options.length = seconds(3);
+  if (options.slow_disks) options.length = seconds(20);
   const Result<raft::ChaosReport> report = raft::run_chaos(options);
   return report ? std::nullopt
                 : std::optional("with bare Raft machines, " + report.error().message);

@@ -1,12 +1,11 @@
 // The incident (incidents.h) that gives the same pipelines to one server and to a sharded cluster. Each goes to some
 // node on a new connection, while slots move. So only those are here whose replies do not depend on where keys are.
-#include <deque>
 #include <ranges>
 
 #include <fmt/format.h>
 
-#include "coterie/server/resp/request_parser.h"
 #include "coterie/server/state/format/slot.h"
+#include "coterie/tools/trial/clients/dialogue.h"
 #include "coterie/tools/trial/side/incidents.h"
 #include "coterie/tools/trial/side/stage/reply_patterns.h"
 
@@ -75,14 +74,11 @@ MULTI ; FLUSHALL ; RANDOMKEY ; SET {b}only 1 ; RANDOMKEY ; SCAN 0 ; KEYS * ; EXE
 )text";
 
 std::vector<std::string> replies_to_pipeline(Stage& stage, NodeId node, std::string_view line) {
-  const std::string text = ReplyPatterns().filled(line);
-  std::vector<std::string_view> words;
-  std::deque<std::string> unescaped;
-  stage.require(resp::split_words(text, words, unescaped), "a pipeline is malformed");
+  const Stage::Words words = unquoted_words(ReplyPatterns().filled(line));
   const Stage::Socket socket = stage.connect(node);
   socket->piece_bytes = 64u << 10;
   std::vector<std::string> replies;
-  for (const auto command : std::views::split(words, std::views::single(std::string_view(";")))) {
+  for (const auto command : std::views::split(words, std::views::single(std::string(";")))) {
     stage.write(*socket, encode_request({command.begin(), command.end()}));
     replies.emplace_back();
   }

@@ -12,6 +12,7 @@
 #include "coterie/server/state/format/cancellation.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/parallel_commit.h"
+#include "coterie/tools/trial/checks/data_commands.h"
 
 namespace coterie::trial {
 
@@ -59,12 +60,9 @@ node::Ticket BareCluster::submit(NodeId at, uint64_t connection, const Payload& 
                                  bool past_log) {
   using Route = node::GroupRequest::Way;
   BareNode& node = *(nodes_.contains(at) ? nodes_.at(at) : nodes_.begin()->second);
-  const auto view = state::CommandView::trusted(command.view());
-  std::vector<std::string_view> args;
-  view.args(args);
+  const auto [definition, db, args] = parts_of_request(command.view());
   unanswered_[++last_ticket_] = node.self();
-  node.queues().submit({last_ticket_, past_log ? Route::read : Route::log,
-                        state::command_by_number(view.command()), view.db(), args},
+  node.queues().submit({last_ticket_, past_log ? Route::read : Route::log, &definition, db, args},
                        {connection});
   return last_ticket_;
 }
@@ -164,15 +162,12 @@ void BareCluster::serve_read(Link& link, GroupId id) {
   link.reads.pop_front();
   const state::State& state = group(id).log.state();
   const auto view = state::CommandView::trusted(call.command.view());
-  const state::CommandDefinition& command = *state::command_by_number(view.command());
-  std::vector<std::string_view> args;
-  view.args(args);
+  const auto [command, db, args] = parts_of_request(call.command.view());
   const std::optional<Reply> refusal =
       state.data().shard->catalog_version < call.catalog
           ? state::refusal_answer(state::Refusal::behind)
           : state::refuse_misrouted_read(state.data(), state::command_table(), command, view, args);
-  link.arrivals.push_back(
-      {nullptr, call.id, refusal ? *refusal : state.read(command, view.db(), args)});
+  link.arrivals.push_back({nullptr, call.id, refusal ? *refusal : state.read(command, db, args)});
 }
 
 void BareCluster::execute_write(Link& link, GroupId id) {

@@ -1,18 +1,15 @@
 // See bare_log.h.
 #include "coterie/tools/trial/shards/bare/bare_log.h"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/element_reservations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/snapshot/snapshot.h"
+#include "coterie/tools/trial/checks/data_commands.h"
 
 namespace coterie::trial {
 
@@ -45,8 +42,7 @@ Payload bare_command(uint16_t number, uint8_t db, const std::vector<std::string>
 }
 
 Payload bare_command(uint8_t db, const std::vector<std::string>& words) {
-  const std::vector<std::string_view> views(words.begin(), words.end());
-  const state::CommandDefinition& command = *state::command_table().find(views);
+  const state::CommandDefinition& command = *command_named(words);
   return bare_command(command.number, db, {words.begin() + command.name_words, words.end()});
 }
 

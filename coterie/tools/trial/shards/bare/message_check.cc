@@ -2,7 +2,6 @@
 #include "coterie/tools/trial/shards/bare/message_check.h"
 
 #include <algorithm>
-#include <deque>
 #include <map>
 
 #include <fmt/format.h>

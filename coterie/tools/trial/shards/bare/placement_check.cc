@@ -1,8 +1,6 @@
 // See placement_check.h.
 #include "coterie/tools/trial/shards/bare/placement_check.h"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 
 #include "coterie/server/shard/placement/planner.h"

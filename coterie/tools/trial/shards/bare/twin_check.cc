@@ -71,11 +71,9 @@ class TwinCheck {
     std::vector<std::string> keys;
     for (const Client& client : clients) {
       for (const TwinRequest& request : client.unsent) {
-        const auto view = state::CommandView::trusted(request.command.view());
-        std::vector<std::string_view> args;
-        view.args(args);
+        const auto [command, db, args] = parts_of_request(request.command.view());
         state::Scope scope;
-        scope.assign(state::command_table(), *state::command_by_number(view.command()), args);
+        scope.assign(state::command_table(), command, args);
         if (!scope.wrappers.empty() && !scope.keys.empty()) return std::string(scope.keys[0]);
         keys.insert(keys.end(), scope.keys.begin(), scope.keys.end());
       }

@@ -7,9 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/transaction.h"
-#include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/read_only_requests.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/tools/trial/checks/data_commands.h"
@@ -85,8 +83,7 @@ std::vector<workload::CommandSyntax> comparable_among(
 
 // nullptr: a connection would refuse it.
 const state::CommandDefinition* admitted_command(const TwinRequests::Words& words) {
-  const std::vector<std::string_view> views(words.begin(), words.end());
-  const state::CommandDefinition* command = state::command_table().find(views);
+  const state::CommandDefinition* command = command_named(words);
   return command != nullptr && arity_fits(*command, words.size()) ? command : nullptr;
 }
 
@@ -125,8 +122,7 @@ void TwinRequests::change_types() {
 
 void TwinRequests::hear(const TwinRequest& request, std::string_view reply, int64_t now_ms) {
   options_.epoch_ms = now_ms;
-  const auto view = state::CommandView::trusted(request.command.view());
-  const bool is_dump = state::command_by_number(view.command()) == state::find_command("dump");
+  const bool is_dump = parts_of_request(request.command.view()).command.name == "dump";
   // The generator takes the ids of entries from the reply of any command whose name begins with X.
   if (reply.size() < 2'000) generator_->hear({is_dump ? "DUMP" : "X"}, as_received(reply), now_ms);
 }

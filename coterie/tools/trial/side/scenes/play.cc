@@ -2,17 +2,14 @@
 #include "coterie/tools/trial/side/scenes/play.h"
 
 #include <algorithm>
-#include <deque>
 #include <map>
 #include <ranges>
 #include <utility>
-#include <vector>
 
 #include <fmt/format.h>
 
-#include "coterie/base/assert.h"
 #include "coterie/base/random.h"
-#include "coterie/server/resp/request_parser.h"
+#include "coterie/tools/trial/clients/dialogue.h"
 #include "coterie/tools/trial/side/scenes/following_redis.h"
 #include "coterie/tools/trial/side/stage/reply_patterns.h"
 #include "coterie/tools/trial/side/stage/stage.h"
@@ -33,7 +30,7 @@ class ScenePlayer {
   bool step(std::string_view line, std::string& got) {
     const size_t arrow = std::min(line.find(" => "), line.size());
     const std::string pattern = patterns_.filled(line.substr(std::min(arrow + 4, line.size())));
-    const Words words = split(patterns_.filled(line.substr(2, arrow - 2)));
+    const Words words = unquoted_words(patterns_.filled(line.substr(2, arrow - 2)));
     const Instant end = now() + stage_.patience();
     for (Duration pause = milliseconds(5);; pause = std::min(pause * 2, milliseconds(200))) {
       got = line[0] == ':' ? direct(words) : act(line[0], line[1], words);
@@ -53,14 +50,6 @@ class ScenePlayer {
  private:
   using Words = Stage::Words;
   static constexpr Duration moment = milliseconds(20);
-
-  static Words split(std::string_view text) {
-    std::vector<std::string_view> words;
-    std::deque<std::string> unescaped;
-    const bool is_split = resp::split_words(text, words, unescaped);
-    COTERIE_ASSERT(is_split);
-    return {words.begin(), words.end()};
-  }
 
   std::string act(char name, char sign, const Words& words) {
     if (sign == '@') return connect(name, words), "";

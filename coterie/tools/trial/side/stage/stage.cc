@@ -227,10 +227,4 @@ void Stage::insist(NodeId node, std::string_view command, std::string_view patte
   expect(node, command, pattern);
 }
 
-std::string encode_request(const Stage::Words& words) {
-  std::string bytes = fmt::format("*{}\r\n", words.size());
-  for (const std::string& word : words) bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
-  return bytes;
-}
-
 }  // namespace coterie::trial

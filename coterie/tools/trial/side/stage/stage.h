@@ -12,6 +12,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/cluster/sim_client.h"  // encode_request()
 #include "coterie/tools/trial/side/stage/staged_node.h"
 
 namespace coterie::trial {
@@ -82,7 +83,5 @@ class Stage {
   std::map<NodeId, StagedMachine> machines_;  // outlive the nodes
   sim::Simulation simulation_;
 };
-
-std::string encode_request(const Stage::Words& words);
 
 }  // namespace coterie::trial

@@ -13,8 +13,8 @@
 #include "coterie/server/connection/hub.h"
 #include "coterie/server/host/node.h"
 #include "coterie/server/resp/value.h"
-#include "coterie/server/turn/turn_runner.h"
 #include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/cluster/simulated_allocator.h"
 
 namespace coterie::trial {
@@ -50,7 +50,7 @@ struct StagedMachine {
 
 struct StagedServices;
 
-class StagedNode final : public world::Process, private server::HostProcess {
+class StagedNode final : public NodeProcess, private server::HostProcess {
  public:
   // `simulation` and `machine` outlive it.
   StagedNode(sim::Simulation& simulation, world::World& world, StagedMachine& machine);
@@ -58,18 +58,6 @@ class StagedNode final : public world::Process, private server::HostProcess {
 
   node::Node* node() { return node_.get(); }  // nullptr: it could not start
 
-  void on_frame(NodeId from, Payload frame) override {
-    if (turns_) turns_->on_frame(from, std::move(frame));
-  }
-  void on_link(NodeId peer, world::LinkChange change) override {
-    if (turns_) turns_->on_link(peer, change);
-  }
-  void on_slow_link(NodeId from) override {
-    if (turns_) turns_->on_slow_link(from);
-  }
-  void on_wake() override {
-    if (turns_) turns_->on_wake();
-  }
   void end_turn() override;
 
  private:
@@ -96,7 +84,6 @@ class StagedNode final : public world::Process, private server::HostProcess {
   std::optional<SimulatedAllocator> allocator_;
   std::optional<server::Hub> hub_;
   std::unique_ptr<node::Node> node_;
-  std::optional<server::TurnRunner> turns_;
 };
 
 }  // namespace coterie::trial
