@@ -12,8 +12,15 @@ def job_of(cluster, name):
 
 def job_processes(node, *words):
     """The pids of the node's children whose command lines have these words."""
-    children = pathlib.Path(f"/proc/{node.process.pid}/task/{node.process.pid}/children").read_text().split()
-    return [int(pid) for pid in children if set(words) <= set(pathlib.Path(f"/proc/{pid}/cmdline").read_text().split("\0"))]
+    def has_words(pid):
+        # A job begins as `coterie`, and has no command line for a moment while it turns into the other program.
+        try:
+            return (pathlib.Path(f"/proc/{pid}/exe").readlink().name == "coterie-transfer" and
+                    set(words) <= set(pathlib.Path(f"/proc/{pid}/cmdline").read_text().split("\0")))
+        except OSError:  # it has just ended
+            return False
+
+    return [int(pid) for pid in pathlib.Path(f"/proc/{node.process.pid}/task/{node.process.pid}/children").read_text().split() if has_words(pid)]
 
 
 def wait_for_job(cluster, name):
