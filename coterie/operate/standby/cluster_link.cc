@@ -94,8 +94,8 @@ Result<resp::Value> ClusterLink::ask(std::span<const std::string_view> words) {
   return with_retries([&] { return ask_once(words); });
 }
 
-Result<importer::InfoFields> ClusterLink::info() {
-  const std::string_view words[] = {"INFO", "persistence"};
+Result<importer::InfoFields> ClusterLink::info(std::string_view section) {
+  const std::string_view words[] = {"INFO", section};
   COTERIE_TRY(reply, ask_once(words));
   return importer::info_fields(reply.text);
 }

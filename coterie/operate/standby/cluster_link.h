@@ -55,7 +55,7 @@ class ClusterLink {
 
   Result<Role> role();
   // These ask the one node that it is connected to, once, and cost the cluster no write.
-  Result<importer::InfoFields> info();  // the section `persistence`
+  Result<importer::InfoFields> info(std::string_view section = "persistence");
   Result<size_t> request_bytes_max();
   // Tells a primary how far its standby has come, or with 0 that it has none.
   Result<void> record_standby(int64_t until_ms);

@@ -174,9 +174,11 @@ Result<void> Feeder::check_room() {
 
 Result<void> Feeder::send_differences(const state::StandbyPosition& goal) {
   position_.revision = goal.revision;
-  const state::StandbyPosition midway{
-      position_.until_ms, goal.revision, false, {}, position_.group_revisions};
-  const bool stages = position_.is_consistent && !lacks_room_;
+  const bool stages = position_.is_consistent;
+  if (stages && lacks_room_) COTERIE_CHECK(borrow_disks(standby_, position_));
+  state::StandbyPosition midway = position_;
+  midway.is_consistent = false;
+  midway.handed_over_by.clear();
   uint64_t sent_bytes = 0;
   const auto send_added = [&]() -> Result<void> {
     if (sent_bytes == 0) COTERIE_CHECK(check_room());
@@ -241,7 +243,7 @@ Result<void> Feeder::iteration() {
   }
   if (sent) lacks_room_ = false;
   if (!sent && sent.error().fault == Fault::no_space && !std::exchange(lacks_room_, true))
-    sent.error().fault = Fault::timed_out;
+    sent = fail(Fault::timed_out, "the standby has no room for a round beside its old data");
   state::reclaim_all();  // there is no event loop that would free the old versions
   return sent;
 }

@@ -1,7 +1,7 @@
 // Keeps a standby up to date with its primary, in iterations. Each iteration advances a mirror of the primary, and sends
 // what has changed as one step, so the standby goes from one moment of the primary to the next. An iteration that is
-// too large for that is staged (staged_round.h). Only if the standby has no whole moment to keep, or no room for
-// both, does it get the steps directly.
+// too large for that is staged (staged_round.h). Only a standby that has no whole moment to keep gets the steps
+// directly.
 #pragma once
 
 #include <cstddef>
@@ -71,7 +71,7 @@ class Feeder {
   Instant advance_at_;                      // during long work
   std::optional<Differences> differences_;  // none: what the standby has is not known
   state::StandbyPosition position_;         // that the standby has stored
-  bool lacks_room_ = false;                 // for staging the next round
+  bool lacks_room_ = false;                 // for the next round beside the old data
   bool knows_limit_ = false;                // Role::limit_bytes is what the standby's data may take
   Instant record_at_{INT64_MIN};
 };

@@ -7,12 +7,26 @@ namespace coterie::standby {
 
 namespace {
 
+constexpr Duration tiering_patience = seconds(5);
+
 struct StagedStep {
   std::string position;
   std::vector<std::string> words;
 };
 
 }  // namespace
+
+Result<void> borrow_disks(ClusterLink& standby, state::StandbyPosition& position) {
+  position.borrows_disks = true;
+  COTERIE_CHECK(standby.commit(position));
+  backup::Source& clock = standby.source();
+  for (const Instant end = clock.now() + tiering_patience; clock.now() < end && !clock.stopping();
+       clock.wait(milliseconds(50))) {
+    COTERIE_TRY(info, standby.info("tiering"));
+    if (info["tiering_in_force"] == "1") break;
+  }
+  return {};
+}
 
 Result<void> stage_step(ClusterLink& standby, const state::StandbyPosition& later,
                         const state::StandbyPosition& now) {
@@ -45,6 +59,7 @@ Result<void> settle_staged_round(ClusterLink& standby, state::StandbyPosition& p
   if (!done && done.error().fault != Fault::no_space) return done;
   const std::string_view drop[] = {"UNLINK", state::staged_round_key};
   standby.add(state::staged_round_db, drop);
+  position.borrows_disks = false;
   return standby.commit(position);
 }
 

@@ -11,6 +11,11 @@
 
 namespace coterie::standby {
 
+// For a round that does not fit into memory beside the old data: has the standby switch tiering on, which lasts
+// until it stores a position without `borrows_disks`. If it does not do so in time, the round may still be tried.
+// REQUIRES: nothing was added to the link
+Result<void> borrow_disks(ClusterLink& standby, state::StandbyPosition& position);
+
 // Stores what was added to the link, as a step that will lead to `later`. The standby's position becomes `now`.
 // With the last step that is an inconsistent one, which says that the round is complete.
 Result<void> stage_step(ClusterLink& standby, const state::StandbyPosition& later,

@@ -136,18 +136,48 @@ class Following(StandbyTest):
         self.assertRaises(redis.ReadOnlyError, self.east[1].client().set, "k", "v")
         self.assertIn("coterie standby lost", self.standby("follow", code=1, backwards=True))
 
-    def test_a_round_that_does_not_fit_beside_the_old_data_removes_those_first(self):
-        east, west = self.pair(primary_flags=["--memory-limit", "200mb"], standby_flags=["--memory-limit", "200mb"])
-        batches = east.info("memory")["memory_ceiling"] * 6 // 10 // 1_000_000
+    def check_a_round_that_does_not_fit_beside_the_old_data(self, shards=0, has_maxmemory=False):
+        east, west = self.pair(primary_flags=["--memory-limit", "200mb"], standby_flags=["--memory-limit", "200mb"], standby_shards=shards)
+        ceiling = east.info("memory")["memory_ceiling"]
+        if has_maxmemory:
+            west.config_set("maxmemory", ceiling * 9 // 10)
         self.standby("create")
-        for generation in "ab":
+
+        def replace_all_data(generation):
             east.pipeline().flushall().set("mark", ord(generation) * 10).execute()
-            for batch in range(batches):
+            for batch in range(ceiling * 6 // 10 // 1_000_000):
                 east.mset({f"{generation}:{batch}:{number}": os.urandom(5_000).hex() for number in range(100)})
+            return east.dbsize() - 1
+
+        def borrows_disks():
+            return west.info("tiering").get("tiering_in_force")
+
+        for generation in "ab":
+            keys = replace_all_data(generation)
             follower = self.launch(self.words("follow", (), False))
             self.catch_up(east, west)
             follower.terminate()
-        self.assertEqual((west.dbsize(), west.keys("a:*"), self.west[1].client(db=15).dbsize()), (east.dbsize(), [], 0))
+        self.assertEqual((west.dbsize(), west.keys("a:*"), self.west[1].client(db=15).dbsize()), (keys + 1, [], 0))
+        wait_until(lambda: not borrows_disks(), "the standby to switch tiering off")
+
+        replace_all_data("c")
+        follower = self.launch(self.words("follow", (), False))
+        wait_until(lambda: borrows_disks() or west.exists("c:0:0"), "the round to go to the disk")
+        follower.kill()
+        self.standby("promote", "--accept-loss", "--keep-primary")
+        self.assertEqual(sorted(len(west.keys(pattern)) for pattern in ("b:*", "c:*")), [0, keys])
+        wait_until(lambda: not borrows_disks(), "the promotion to switch tiering off")
+
+    def test_a_round_that_does_not_fit_beside_the_old_data_waits_on_the_disk(self):
+        self.check_a_round_that_does_not_fit_beside_the_old_data()
+
+    @long_test
+    def test_such_a_round_is_not_held_up_by_maxmemory(self):
+        self.check_a_round_that_does_not_fit_beside_the_old_data(has_maxmemory=True)
+
+    @long_test
+    def test_such_a_round_reaches_a_sharded_standby(self):
+        self.check_a_round_that_does_not_fit_beside_the_old_data(shards=2, has_maxmemory=True)
 
     def test_a_sharded_standby_takes_quotas_and_the_keys_that_exceed_them(self):
         east, west = self.pair(standby_shards=2)

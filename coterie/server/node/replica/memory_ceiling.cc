@@ -5,6 +5,7 @@
 
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/format/leader_section.h"
 
 namespace coterie::node {
@@ -47,7 +48,7 @@ bool CeilingProposer::is_tiering_wrong(const raft::Raft& raft, const state::Stat
     all &= wants;
     any |= wants;
   }
-  const bool wanted = current ? any : all;
+  const bool wanted = (current ? any : all) || state::borrows_disks(state.data());
   return state.applied() >= proposed_at_ && wanted != current;
 }
 

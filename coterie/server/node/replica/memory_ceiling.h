@@ -35,7 +35,7 @@ class CeilingProposer {
   // but rises only when all have been heard: the smallest may be the one that is down.
   std::optional<uint64_t> due(const raft::Raft& raft, const state::State& state);
   // Whether the leader should switch ClusterSettings::tiering. It comes into force when all voters want
-  // it, and ends when none does.
+  // it, or a standby borrows their disks, and ends when none does.
   bool is_tiering_wrong(const raft::Raft& raft, const state::State& state) const;
   // Both append a block to the body of the entry that will have `index`.
   void propose(uint64_t ceiling, Index index, PayloadBuilder& body);

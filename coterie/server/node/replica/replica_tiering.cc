@@ -7,6 +7,7 @@
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/sharding/parallel_commit.h"
 
@@ -102,7 +103,8 @@ bool Replica::wants_tiering() const {
   const TieringOptions& options = core_.options.tiering;
   if (options.on || !core_.state.has(Feature::baseline)) return options.on;
   const bool is_data_group = core_.options.remote_sessions != nullptr;
-  return (is_data_group && options.memory != nullptr && options.memory->is_in_force) ||
+  return state::borrows_disks(core_.state.data()) ||
+         (is_data_group && options.memory != nullptr && options.memory->is_in_force) ||
          (core_.state.settings().tiering && core_.tiering->is_needed(core_.state));
 }
 

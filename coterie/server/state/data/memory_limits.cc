@@ -32,6 +32,13 @@ bool is_maxmemory_for_disk(const ClusterSettings& settings) {
          static_cast<uint64_t>(settings.maxmemory) > settings.memory_ceiling;
 }
 
+// A standby ignores its maxmemory, so its disks give it room however low that is.
+bool is_tiered_standby(const StateData& state) {
+  const ClusterSettings& settings = state.settings;
+  return settings.tiering && settings.memory_ceiling > 0 && settings.maxmemory > 0 &&
+         is_standby(state) && state.has(Feature::promotions);
+}
+
 // Below level 18 the ceiling then only refuses writes.
 bool are_keys_above_ceiling(const StateData& state) {
   return is_maxmemory_for_disk(state.settings) && !has_two_limits(state) &&
@@ -53,6 +60,7 @@ uint64_t bytes_on_node(const StateData& state) {
 uint64_t higher_limit_bytes(const StateData& state) {
   if (state.budget != nullptr && state.budget->shares.node.limit > 0)
     return share_of_node(state).limit;
+  if (is_tiered_standby(state)) return ceiling_with_disk(state);
   if (has_two_limits(state)) return std::min(data_limit_bytes(state), ceiling_with_disk(state));
   uint64_t ceiling = state.settings.memory_ceiling;
   if (!state.settings.ceiling_is_nominal) ceiling -= std::min(ceiling, credit_bytes(state));
@@ -95,7 +103,8 @@ uint64_t kept_bytes_max(const StateData& state) {
 }  // namespace
 
 bool has_two_limits(const StateData& state) {
-  return is_maxmemory_for_disk(state.settings) && !state.predates(Old::eviction_at_ceiling);
+  return (is_maxmemory_for_disk(state.settings) && !state.predates(Old::eviction_at_ceiling)) ||
+         is_tiered_standby(state);
 }
 
 uint64_t bytes_beside_ceiling(const StateData& state) {

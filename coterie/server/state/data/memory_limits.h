@@ -33,7 +33,7 @@ uint64_t tiered_bytes_of_command_max(const StateData& state);
 uint64_t cache_room_bytes(const StateData& state);  // what the keys leave of the ceiling
 
 // A cluster with tiering and a maxmemory above its ceiling keeps both limits: maxmemory for all data, and
-// the ceiling for what must stay in memory.
+// the ceiling for what must stay in memory. So does a standby with tiering and any maxmemory.
 bool has_two_limits(const StateData& state);
 // The part of counted_bytes() that counts only against the first. 0 unless there are two.
 uint64_t bytes_beside_ceiling(const StateData& state);

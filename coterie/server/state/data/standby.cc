@@ -10,7 +10,7 @@
 namespace coterie::state {
 
 namespace {
-constexpr std::string_view group_revisions_mark = "groups ";
+constexpr std::string_view group_revisions_mark = "groups ", borrowed_disks_mark = "disks ";
 }
 
 std::string StandbyPosition::text() const {
@@ -20,7 +20,8 @@ std::string StandbyPosition::text() const {
     for (const auto& [group, seen] : group_revisions)
       rest += fmt::format("{} {} ", group.value, seen.value);
   }
-  return fmt::format("{} {} {:d} {}", until_ms, revision.value, is_consistent, rest);
+  return fmt::format("{} {} {:d} {}{}", until_ms, revision.value, is_consistent,
+                     borrows_disks ? borrowed_disks_mark : "", rest);
 }
 
 StandbyPosition StandbyPosition::parse(std::string_view text) {
@@ -28,6 +29,8 @@ StandbyPosition StandbyPosition::parse(std::string_view text) {
   if (!take_numbers(text, numbers)) return {};
   StandbyPosition position{numbers[0], Revision(static_cast<uint64_t>(numbers[1])),
                            numbers[2] == 1};
+  position.borrows_disks = text.starts_with(borrowed_disks_mark);
+  if (position.borrows_disks) text.remove_prefix(borrowed_disks_mark.size());
   if (!text.starts_with(group_revisions_mark)) {
     position.handed_over_by = text;
     return position;
@@ -49,6 +52,10 @@ bool is_partial_standby(const StateData& state) {
   int64_t numbers[3] = {};
   std::string_view text = record.position;
   return !take_numbers(text, numbers) || numbers[2] != 1;
+}
+
+bool borrows_disks(const StateData& state) {
+  return is_standby(state) && state.current_import->position.contains(borrowed_disks_mark);
 }
 
 std::string Promotion::text() const {

@@ -35,6 +35,10 @@ inline constexpr std::string_view detaching_owner_prefix = "detach-";
 // Whether it is a standby whose data are not those of one moment, as during its first copy.
 bool is_partial_standby(const StateData& state);
 
+// Whether it is a standby that has no room in memory for a staged round. Its nodes then switch tiering on.
+// Only the control group knows.
+bool borrows_disks(const StateData& state);
+
 // A round that does not fit into one step waits in this list until all of it has arrived.
 inline constexpr uint8_t staged_round_db = databases - 1;
 inline constexpr std::string_view staged_round_key = "coterie:staged-round:steps";
@@ -53,6 +57,7 @@ struct StandbyPosition {
   std::string handed_over_by = {};
   // Of the primary's groups at `until_ms`. They are not stored beside a handover.
   std::map<GroupId, Revision> group_revisions = {};
+  bool borrows_disks = false;  // until its staged round has been executed or removed
 
   std::string text() const;
   static StandbyPosition parse(std::string_view text);  // a malformed one counts as no copy
