@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/features.h"
+#include "coterie/operate/backup/key_filter.h"
 #include "coterie/server/node/replica/state_checks.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/state_data.h"
@@ -108,11 +109,13 @@ Result<AppliedLog> apply_log(object_store::ObjectStore& store, const Chain& chai
          (followed.or_when_sharded && state.data().shard != nullptr)))
       reach_from();
     effects.clear();
-    if (reading.follower != nullptr && !awaits_from) {
+    const auto execute = [&] {
+      if (reading.follower == nullptr || awaits_from) return state.apply(entry, effects);
       reading.follower->apply(followed.group, entry, state, effects);
-    } else {
-      state.apply(entry, effects);
-    }
+    };
+    if (reading.filter != nullptr && reading.filter->has_omitted())
+      return reading.filter->watch(state, execute);
+    execute();
     if (digest == nullptr || (entry.stamp_ms < chain.end_ms() - all_digests_within_ms &&
                               ++digests % earlier_digests_one_in != 0))
       return true;

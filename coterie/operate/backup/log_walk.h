@@ -11,7 +11,8 @@
 
 namespace coterie::backup {
 
-class GroupTaker;      // snapshot_reader.h
+class GroupTaker;  // snapshot_reader.h
+class KeyFilter;
 class ReplayFollower;  // log_replay.h
 
 // What all readers of a backup are given.
@@ -24,6 +25,7 @@ struct Reading {
   // Gets each group as it is at the moment that is restored, and chooses which are loaded at all.
   GroupTaker* each_group = nullptr;
   ReplayFollower* follower = nullptr;
+  KeyFilter* filter = nullptr;  // the state then lacks keys
 };
 
 struct LogWalk {

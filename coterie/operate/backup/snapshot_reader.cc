@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/operate/backup/key_filter.h"
 #include "coterie/operate/backup/scratch_values.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -69,7 +70,10 @@ Result<void> SnapshotData::feed(std::string_view data) {
   if (!loader_ && !groups_ && data.starts_with(node::groups_magic)) groups_.emplace(taker_);
   if (groups_) return groups_->feed(data);
   if (!loader_) loader_.emplace(state::SnapshotLoader::Keep::all, scratch_values());
-  return loader_->feed(data);
+  loader_->omit_by(filter_);
+  COTERIE_CHECK(loader_->feed(data));
+  state::reclaim_all();  // the omitted values
+  return {};
 }
 
 Result<void> SnapshotData::finish(const LogPosition& position, uint64_t digest) {
@@ -79,7 +83,7 @@ Result<void> SnapshotData::finish(const LogPosition& position, uint64_t digest) 
   if (!state.applied() || state.applied() != position.index ||
       state.applied_term() != position.term)
     return fail(Fault::corrupt, "it holds the state at another entry than its header says");
-  COTERIE_CHECK(compare_digest(state, digest));
+  if (filter_ == nullptr || !filter_->has_omitted()) COTERIE_CHECK(compare_digest(state, digest));
   return taker_.take(state::control_group, std::move(state));
 }
 
@@ -91,7 +95,7 @@ Result<void> read_snapshot(object_store::ObjectReader& in, const Reading& readin
     return fail(Fault::corrupt, "it is a part of a backup, but not its snapshot");
   header.master_key = part.master_key();
   COTERIE_CHECK(taker.begin(header));
-  SnapshotData data(taker);
+  SnapshotData data(taker, reading.filter);
   for (;;) {
     COTERIE_TRY(frame, part.next());
     if (!frame) return data.finish(header.position, part.digest());

@@ -40,18 +40,20 @@ class GroupSnapshots {
 // The data of any snapshot, piece by piece.
 class SnapshotData {
  public:
-  explicit SnapshotData(GroupTaker& taker) : taker_(taker) {}
+  explicit SnapshotData(GroupTaker& taker, KeyFilter* filter = nullptr)
+      : taker_(taker), filter_(filter) {}
   Result<void> feed(std::string_view data);
   // `position` and `digest`: what the node has said of the snapshot.
   Result<void> finish(const LogPosition& position, uint64_t digest);
 
  private:
   GroupTaker& taker_;
+  KeyFilter* filter_;
   std::optional<state::SnapshotLoader> loader_;  // at most one of the two
   std::optional<GroupSnapshots> groups_;
 };
 
-// Each state has been compared with the digest that its node has recorded.
+// Each state has been compared with the digest that its node has recorded, unless the filter has omitted keys.
 Result<void> read_snapshot(object_store::ObjectReader& in, const Reading& reading,
                            uint64_t total_bytes, GroupTaker& taker);
 // Reads only its beginning.

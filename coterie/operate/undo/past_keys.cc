@@ -4,9 +4,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/operate/backup/key_filter.h"
 #include "coterie/operate/backup/log_replay.h"
 #include "coterie/operate/backup/replay.h"
 #include "coterie/operate/backup/snapshot_reader.h"
+#include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/values/stored_values.h"
@@ -178,7 +180,17 @@ void PastReader::take_traces() {
 Result<PastKeys> read_past_keys(object_store::ObjectStore& store,
                                 const std::vector<backup::Chain>& chains,
                                 const PastQuestion& question, const backup::Reading& reading) {
-  return PastReader(store, question, reading).run(chains);
+  const Selection& chosen = question.selection;
+  backup::KeyFilter filter(
+      [&](uint8_t db, std::string_view key) { return db == chosen.db && chosen.has(key); },
+      question.unfiltered_bytes);
+  backup::Reading filtered = reading;
+  filtered.filter = &filter;
+  for (;; state::reclaim_all()) {
+    Result<PastKeys> past = PastReader(store, question, filtered).run(chains);
+    if (past) past->has_omitted_keys = filter.has_omitted();
+    if (!filter.asks_for_another_replay()) return past;
+  }
 }
 
 }  // namespace coterie::undo

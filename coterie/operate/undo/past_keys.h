@@ -1,5 +1,5 @@
 // Reads the selected keys out of a backup: as they were at the moment to go back to, and as a mistake has left
-// them. It holds one group in memory at a time, and keeps only the selected keys of each.
+// them. It holds one group in memory at a time, and of that only the keys that it needs (backup/key_filter.h).
 #pragma once
 
 #include <map>
@@ -21,6 +21,7 @@ struct PastQuestion {
   std::optional<backup::Moment> until = {};  // the end of the mistake, which begins after `at`
   // With `until`: only these changes are the mistake. A key then goes back to just before the first of them.
   CauseFilter causes = {};
+  uint64_t unfiltered_bytes = 16u << 20;  // of a snapshot's keys; only tests choose less
 };
 
 struct PastKey {
@@ -37,9 +38,10 @@ struct PastKeys {
   backup::PartHeader snapshot;
   int64_t at_ms = 0;  // as Replayed::until_ms
   std::optional<backup::StandbyMoment> standby;
+  bool has_omitted_keys = false;  // that were not selected
 };
 
-// It takes one replay if one chain has both moments, and otherwise two. Errors as those of backup::chains_for()
+// It reads one chain if that has both moments, and otherwise two. Errors as those of backup::chains_for()
 // and backup::replay(). Fault::invalid also: `until` is before `at`, or `causes` would need two chains.
 Result<PastKeys> read_past_keys(object_store::ObjectStore& store,
                                 const std::vector<backup::Chain>& chains,

@@ -41,7 +41,8 @@ Keyspace::Keyspace(const Keyspace& other)
       indexes_(other.indexes_),
       dictionary_bytes_(other.dictionary_bytes_),
       rules_(other.rules_),
-      changes_(other.changes_) {
+      changes_(other.changes_),
+      omitted_(other.omitted_) {
   for (Database& database : databases_) {
     if (database.directory != nullptr) ++database.directory->references;
   }
@@ -54,7 +55,8 @@ Keyspace::Keyspace(Keyspace&& other) noexcept
       indexes_(std::move(other.indexes_)),
       dictionary_bytes_(std::exchange(other.dictionary_bytes_, 0)),
       rules_(std::move(other.rules_)),
-      changes_(std::move(other.changes_)) {
+      changes_(std::move(other.changes_)),
+      omitted_(other.omitted_) {
   for (Database& database : other.databases_) database = Database{};
 }
 Keyspace& Keyspace::operator=(const Keyspace& other) {
@@ -70,6 +72,7 @@ Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   std::swap(dictionary_bytes_, other.dictionary_bytes_);
   std::swap(rules_, other.rules_);
   std::swap(changes_, other.changes_);
+  std::swap(omitted_, other.omitted_);
   return *this;
 }
 Keyspace::~Keyspace() {
@@ -85,7 +88,7 @@ void Keyspace::release(Directory* directory) {
   delete directory;
 }
 
-auto Keyspace::slot_table(uint8_t db, uint16_t slot) const -> const SlotTable* {
+auto Keyspace::table_of(uint8_t db, uint16_t slot) const -> const SlotTable* {
   const Directory* directory = databases_[db].directory;
   if (directory == nullptr) return nullptr;
   const Page* page = directory->entries[slot / page_slots];
@@ -95,6 +98,7 @@ auto Keyspace::slot_table(uint8_t db, uint16_t slot) const -> const SlotTable* {
 }
 
 bool Keyspace::page_empty(uint8_t db, uint16_t slot) const {
+  note_use_of_all(db);
   const Directory* directory = databases_[db].directory;
   const Page* page = directory == nullptr ? nullptr : directory->entries[slot / page_slots];
   return page == nullptr || page->records == 0;
@@ -127,18 +131,18 @@ auto Keyspace::page_for_write(uint8_t db, uint16_t slot) -> Page& {
 }
 
 const Record* Keyspace::find_stored(uint8_t db, const KeyPlace& place) const {
-  const SlotTable* table = slot_table(db, slot_of(place));
-  if (table == nullptr) return nullptr;
+  const SlotTable* table = table_of(db, slot_of(place));
+  if (table == nullptr) return note_miss(db, place);
   const SharedRecord* record = table->find(probe_of(place), place_in_table(place));
-  return record == nullptr ? nullptr : record->get();
+  return record == nullptr ? note_miss(db, place) : record->get();
 }
 
 SharedRecord* Keyspace::find_stored_for_write(uint8_t db, const KeyPlace& place) {
   const uint16_t slot = slot_of(place);
-  if (slot_table(db, slot) == nullptr) return nullptr;
+  if (table_of(db, slot) == nullptr) return note_miss(db, place);
   SlotTable& table = page_for_write(db, slot).tables[slot % page_slots];
   SharedRecord* record = table.find_for_write(probe_of(place), place_in_table(place));
-  if (record == nullptr) return nullptr;
+  if (record == nullptr) return note_miss(db, place);
   note_change(place, record->get());
   if (watcher_ != nullptr) [[unlikely]]
     watcher_->changing(place, record->get());
@@ -162,7 +166,7 @@ void Keyspace::prefetch(uint8_t db, std::span<const std::string_view> keys) cons
   size_t count = 0;
   for (const std::string_view key : keys.first(std::min(keys.size(), all.size()))) {
     const KeyPlace place(key);
-    if (const SlotTable* table = slot_table(db, slot_of(place)))
+    if (const SlotTable* table = table_of(db, slot_of(place)))
       all[count++] = {*table, place_in_table(place)};
   }
   const std::span group(all.data(), count);
@@ -189,6 +193,7 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   bool same_size = false;
   const bool was_indexed = !is_new && may_be_indexed(db, **shared);
   if (is_new) {
+    note_miss(db, place);
     ++page.records;
     ++databases_[db].records;
   } else {
@@ -294,6 +299,7 @@ bool Keyspace::set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_
 
 void Keyspace::swap(uint8_t db, uint8_t other) {
   for (const uint8_t emptied : {db, other}) {
+    note_use_of_all(emptied);
     if (records(emptied) > 0) removed_streams_.push_back({emptied, std::nullopt});
   }
   for (size_t i = 0; i < indexes().size() && (db == 0 || other == 0); ++i) clear_index(i);
@@ -303,6 +309,7 @@ void Keyspace::swap(uint8_t db, uint8_t other) {
 }
 
 void Keyspace::flush(uint8_t db) {
+  note_use_of_all(db);
   if (watcher_ != nullptr && records(db) > 0) watcher_->flushing(db);
   if (records(db) > 0) removed_streams_.push_back({db, std::nullopt});
   if (records(db) > 0) changes_ = nullptr;
@@ -352,6 +359,7 @@ auto Keyspace::exchange_table(uint8_t db, uint16_t slot, SlotTable table, Footpr
 }
 
 Keyspace Keyspace::records_of(uint8_t db) const {
+  note_use_of_all(db);
   Keyspace copy;
   copy.rules_ = rules_;
   Database& own = copy.databases_[db];
@@ -433,7 +441,8 @@ void Keyspace::set_deadlines_apart(uint8_t db, uint16_t slot) {
   Database& own = databases_[db];
   if (own.deadlines.is_apart(slot)) return;
   for (DeadlineIndex* index : own.indexes()) index->set_apart(slot, rules_);
-  visit_slot(db, slot, 0, [&](const Record& record) {
+  table_of(db, slot)->visit(0, [&](const SharedRecord& shared) {
+    const Record& record = *shared;
     const auto move = [&](DeadlineIndex& index, int64_t ms) { index.move_apart(ms, record); };
     if (record.deadline_ms() != no_deadline) move(own.deadlines, record.deadline_ms());
     if (record.has_field_deadlines()) own.hashes.each_entry(record, move);
@@ -501,12 +510,14 @@ int64_t Keyspace::next_deadline_ms() const {
 }
 
 uint64_t Keyspace::size(uint8_t db, int64_t now_ms) const {
+  note_use_of_all(db);
   const Database& database = databases_[db];
   if (now_ms == INT64_MAX) return 0;
   return database.records - database.deadlines.passed(now_ms) - database.hashes.emptied(now_ms);
 }
 
 uint64_t Keyspace::expiring(uint8_t db, int64_t now_ms) const {
+  note_use_of_all(db);
   const Database& database = databases_[db];
   if (now_ms == INT64_MAX) return 0;
   return database.deadlines.size() - database.deadlines.passed(now_ms);
@@ -549,6 +560,7 @@ const Record* Keyspace::at_rank(uint8_t db, uint64_t rank) const {
 
 std::pair<uint16_t, uint64_t> Keyspace::slot_of_rank(uint8_t db, uint64_t rank) const {
   COTERIE_ASSERT(rank < records(db));
+  note_use_of_all(db);
   const Page* const* entries = databases_[db].directory->entries;
   unsigned page = 0, table = 0;
   for (; entries[page] == nullptr || rank >= entries[page]->records; ++page)

@@ -33,6 +33,7 @@
 #include "coterie/server/state/format/slot.h"
 #include "coterie/server/state/keyspace/changed_keys.h"
 #include "coterie/server/state/keyspace/deadline_index.h"
+#include "coterie/server/state/keyspace/omitted_records.h"
 #include "coterie/server/state/keyspace/prefix_rules.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
 #include "coterie/server/state/search/index_rules.h"
@@ -171,6 +172,9 @@ class Keyspace {
   void take_keys(const Keyspace& arrived);  // one by one, into slots that may have others
   // The watcher belongs to this object: no copy or assignment passes it on. nullptr: none.
   void watch_by(KeyspaceWatcher* watcher) { watcher_ = watcher; }
+  // Removes a record, but goes on counting its memory. `omitted` outlives this keyspace and its copies.
+  // REQUIRES: the record is here, and there is neither a search index nor a watcher
+  void omit(uint8_t db, const KeyPlace& place, OmittedRecords& omitted);
   // Returns what has changed since the last call, and begins anew unless `since` is 0. Nothing is known
   // after whole slots or databases have come or gone.
   ChangedKeys take_changes(Index since);
@@ -241,15 +245,19 @@ class Keyspace {
   }
   // The same records; a copy of the table is frozen. nullptr: there are none.
   using SlotTable = CowTree<RecordTraits>;
-  const SlotTable* slot_table(uint8_t db, uint16_t slot) const;
+  const SlotTable* slot_table(uint8_t db, uint16_t slot) const {
+    note_use_of_all(db);
+    return table_of(db, slot);
+  }
   // The record of a rank in the order of keys, the expired not yet removed included. nullptr: rank
   // too high.
   const Record* at_rank(uint8_t db, uint64_t rank) const;
   // The slot of that record, and its rank there. REQUIRES: rank < records(db)
   std::pair<uint16_t, uint64_t> slot_of_rank(uint8_t db, uint64_t rank) const;
-  uint64_t records(uint8_t db) const {
+  uint64_t records(uint8_t db) const {  // the expired not yet removed included
+    if (databases_[db].records == 0) note_use_of_all(db);
     return databases_[db].records;
-  }  // the expired not yet removed included
+  }
   uint64_t records() const;
 
   // The search indexes of database 0 (search/index.h), in the order of their creation. A flush empties them.
@@ -331,6 +339,16 @@ class Keyspace {
   // Keeps the counts of records and bytes right, but neither deadlines nor the meter. Returns the old table.
   SlotTable exchange_table(uint8_t db, uint16_t slot, SlotTable table, Footprint bytes);
   void set_deadlines_apart(uint8_t db, uint16_t slot);
+  const SlotTable* table_of(uint8_t db, uint16_t slot) const;
+  void note_use_of_all(uint8_t db) const {
+    if (omitted_ != nullptr) [[unlikely]]
+      omitted_->uses_all(db);
+  }
+  std::nullptr_t note_miss(uint8_t db, const KeyPlace& place) const {
+    if (omitted_ != nullptr) [[unlikely]]
+      omitted_->misses(db, place.key);
+    return nullptr;
+  }
   bool page_empty(uint8_t db, uint16_t slot) const;
   Page& page_for_write(uint8_t db, uint16_t slot);
   const Record* find_stored(uint8_t db, const KeyPlace& place) const;  // also an expired one
@@ -389,6 +407,7 @@ class Keyspace {
   uint64_t dictionary_bytes_ = 0;
   SharedPrefixRules rules_;
   std::shared_ptr<ChangedKeys> changes_;
+  OmittedRecords* omitted_ = nullptr;
   KeyspaceWatcher* watcher_ = nullptr;
   search::IndexAccount* account_ = nullptr;
 };

@@ -52,6 +52,7 @@ struct SnapshotLoader::Impl {
   uint64_t replies_missing = 0;
   uint64_t last_session = 0, last_waiter = 0, once_uses = 0;
   std::optional<ElementReservation> reservation;  // for the next waiter
+  OmittedRecords* omitted = nullptr;
 
   Result<void> frames(std::string_view& bytes);
   Result<void> frame(std::string_view whole);

@@ -8,6 +8,7 @@
 
 #include "coterie/base/payload.h"
 #include "coterie/base/result.h"
+#include "coterie/server/state/keyspace/omitted_records.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::state {
@@ -58,6 +59,7 @@ class SnapshotLoader {
   explicit SnapshotLoader(Keep keep = Keep::all, std::shared_ptr<StoredValues> values = nullptr,
                           uint32_t checkpoint = 0);
   ~SnapshotLoader();
+  void omit_by(OmittedRecords* omitted);      // which outlives the state. Null: none are omitted
   Result<void> feed(std::string_view piece);  // pieces may be cut anywhere
   // Not 0: an increment has just ended, and any snapshot from this index on that is older can follow.
   // That is not so once a part has referred to the blocks of its base.

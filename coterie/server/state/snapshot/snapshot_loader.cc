@@ -49,6 +49,8 @@ SnapshotLoader::SnapshotLoader(Keep keep, std::shared_ptr<StoredValues> values, 
 }
 SnapshotLoader::~SnapshotLoader() = default;
 
+void SnapshotLoader::omit_by(OmittedRecords* omitted) { impl_->omitted = omitted; }
+
 Result<void> SnapshotLoader::feed(std::string_view piece) {
   Impl& impl = *impl_;
   if (impl.failed) return std::unexpected(*impl.failed);
@@ -395,6 +397,8 @@ Result<void> SnapshotLoader::Impl::complete_record() {
   added->usage.set(state.now_ms);
   if (state.keyspace.records(db) == records_before)
     return std::unexpected(malformed("a key that is there twice"));
+  if (omitted != nullptr && omitted->omits(state, db, *added))
+    state.keyspace.omit(db, place, *omitted);
   return {};
 }
 
