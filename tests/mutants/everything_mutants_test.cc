@@ -109,7 +109,10 @@ TEST(EverythingMutants, ThatRehearsalsFind) {
         {"standby-leaves-two-primaries", rehearsal::rehearse_standby, "goes on taking writes"},
         {"key-restore-does-not-watch", rehearsal::rehearse_undo, "overwrites a later write"},
         {"key-restore-trusts-the-backup", rehearsal::rehearse_undo, "overwrites a later write"},
-        {"key-restore-renames-half-a-value", rehearsal::rehearse_undo, "is not as it was"}}) {
+        {"key-restore-forgets-its-notes", rehearsal::rehearse_undo, "back twice"},
+        {"key-restore-ignores-consumers", rehearsal::rehearse_undo, "undoes an acknowledgement"},
+        {"key-restore-omits-used-keys", rehearsal::rehearse_undo, "is not as it was"},
+        {"key-restore-renames-half-a-value", rehearsal::rehearse_undo, "t:large"}}) {
     ASSERT_TRUE(choose_mutant(mutant));
     std::optional<std::string> wrong;
     for (uint64_t seed = 1; seed <= 100 && !wrong; ++seed) wrong = rehearse(seed);

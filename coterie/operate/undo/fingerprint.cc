@@ -57,6 +57,7 @@ Fingerprint::Fingerprint(const state::Value& value, int64_t deadline_ms)
     add_fields(value.hash());
   } else if (value.is(stream)) {
     digest_ = digest_of_stream(value.stream().get());
+    is_of_stream_ = true;
   } else {
     digest_ = value.is(string) || value.is(paged_string) ? digest_of_string(value) : value.digest();
   }

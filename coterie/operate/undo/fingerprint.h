@@ -26,6 +26,7 @@ class Fingerprint {
   // Both are about what is left at that time, when keys and fields have expired.
   bool exists(int64_t now_ms) const { return end_ms_ > now_ms; }
   bool equals(const Fingerprint& other, int64_t now_ms) const;
+  bool is_of_stream() const { return is_of_stream_; }
 
  private:
   struct ExpiringField {
@@ -39,6 +40,7 @@ class Fingerprint {
   uint64_t digest_ = 0;  // without `expiring_`
   int64_t deadline_ms_ = state::no_deadline, end_ms_ = INT64_MIN;
   std::vector<ExpiringField> expiring_;
+  bool is_of_stream_ = false;
 };
 
 // The parts of a payload of DUMP, into which the result points. None: it is too short.

@@ -5,6 +5,8 @@
 #include <map>
 #include <utility>
 
+#include "coterie/base/digest.h"
+#include "coterie/operate/undo/restore_notes.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/values/stored_values.h"
 
@@ -35,11 +37,15 @@ Fate fate_of(const PlannedKey& key, const PastKey& past, const PlanRules& rules,
 
 class Planner {
  public:
-  Planner(const PlanRules& rules, LiveCluster& cluster, Plan& plan)
-      : rules_(rules), cluster_(cluster), plan_(plan) {}
+  Planner(const PlanRules& rules, int64_t at_ms, LiveCluster& cluster, Plan& plan)
+      : rules_(rules), at_ms_(at_ms), cluster_(cluster), plan_(plan) {}
 
   Result<void> add(const std::string& name, const PastKey& past) {
     plan_.keys.push_back({name, Fate::unchanged, past.record, Fingerprint::of(past.record.get())});
+    // An absent key has no revision.
+    plan_.keys.back().mark =
+        hash_of(name, past.record.get() != nullptr ? past.record->revision.value
+                                                   : ~static_cast<uint64_t>(at_ms_));
     if (plan_.stored_values != nullptr) plan_.stored_values->trim();
     batch_.emplace_back(plan_.keys.size() - 1, &past);
     bytes_ += name.size();
@@ -67,6 +73,7 @@ class Planner {
 
  private:
   const PlanRules& rules_;
+  const int64_t at_ms_;
   LiveCluster& cluster_;
   Plan& plan_;
   std::vector<std::pair<size_t, const PastKey*>> batch_;  // with their places in the plan
@@ -79,6 +86,7 @@ Result<Plan> make_plan(PastKeys past, const PlanRules& rules, LiveCluster& clust
   const auto renamed = [&](const std::string& name) {
     return rules.to.prefix + name.substr(rules.from.prefix.size());
   };
+  COTERIE_TRY(restored, read_restore_notes(cluster));
   COTERIE_TRY(live_names, cluster.scan(rules.to));
   COTERIE_TRY(feeds, cluster.feeds());
   std::erase_if(feeds, [&](const std::string& name) { return !rules.to.has(name); });
@@ -86,7 +94,7 @@ Result<Plan> make_plan(PastKeys past, const PlanRules& rules, LiveCluster& clust
 
   Plan plan{{}, past.stored_values};
   for (const std::string& name : feeds) plan.keys.push_back({name, Fate::feed});
-  Planner planner(rules, cluster, plan);
+  Planner planner(rules, past.at_ms, cluster, plan);
   for (const auto& [old_name, key] : past.keys) {
     const std::string name = renamed(old_name);
     live_names.erase(name);
@@ -102,6 +110,12 @@ Result<Plan> make_plan(PastKeys past, const PlanRules& rules, LiveCluster& clust
     }
   }
   COTERIE_CHECK(planner.decide());
+  // The last transaction of a run that was killed may have arrived meanwhile.
+  COTERIE_TRY(restored_by_now, read_restore_notes(cluster));
+  for (PlannedKey& key : plan.keys) {
+    if (key.is_written() && !rules.overwrites && restored_by_now.contains(key.mark))
+      key.fate = restored.contains(key.mark) ? Fate::kept : Fate::unchanged;
+  }
   std::ranges::sort(plan.keys, {}, &PlannedKey::name);
   return plan;
 }

@@ -1,5 +1,6 @@
 // Compares the keys of a backup with those of the running cluster, and decides what becomes of each. The decision
-// depends only on the contents, so a restore that is repeated goes on where the last one has stopped.
+// depends on the contents, and on the notes of earlier runs, so a restore that is repeated goes on where the last
+// one has stopped.
 #pragma once
 
 #include <cstddef>
@@ -29,6 +30,7 @@ struct PlannedKey {
   Fate fate = Fate::unchanged;
   state::SharedRecord record = {};  // none: the key is to be absent
   Fingerprint wanted = {}, seen = {};
+  uint64_t mark = 0;  // stands for the name together with the version that it goes back to
   bool is_done = false;
 
   bool is_written() const { return fate <= Fate::remove; }

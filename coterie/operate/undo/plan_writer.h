@@ -1,6 +1,6 @@
 // Carries out a plan with ordinary commands, so that permissions, quotas and shards apply. Each batch is read again
 // under WATCH, and a key is written only if it still is as the plan has seen it. So a client's write is never
-// overwritten, and a batch may be repeated after its reply is lost.
+// overwritten. A batch is written whole or not at all, and only once, even if its reply is lost.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 namespace coterie::undo {
 
 bool Selection::has(std::string_view key) const {
-  return (is_one_key ? key == prefix : key.starts_with(prefix)) &&
+  return (is_one_key ? key == prefix : key.starts_with(prefix)) && key != restore_notes_key &&
          !key.starts_with("coterie:staged-round:") && !key.contains(unfinished_value_mark);
 }
 

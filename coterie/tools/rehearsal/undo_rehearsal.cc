@@ -63,12 +63,15 @@ class UndoneMistake {
     for (const char* command :
          {"SET other 1", "HSET t:hash a 1 b 2", "HEXPIRE t:hash 9000 FIELDS 1 a",
           "XADD t:jobs 1-1 n 1", "XGROUP CREATE t:jobs g 0",
-          "XREADGROUP GROUP g c STREAMS t:jobs >"})
+          "XREADGROUP GROUP g c STREAMS t:jobs >", "XADD t:log 1-1 n 1", "XADD t:log 2-1 n 2",
+          "XGROUP CREATE t:log g 1-1", "XREADGROUP GROUP g c STREAMS t:log >",
+          "MSET another 1 consent 1"})
       stage_.require(!stage_.ask(node, command).starts_with("(error)"), command);
     for (char c = 'a'; c < 'g'; ++c)
       stage_.ask(node, {"RPUSH", "t:large", std::string(200'000, c)});
     stage_.expect(node, "EXPIRE t:large 9000", "1");
-    for (const char* key : {"t:hash", "t:jobs", "t:large", "t:junk", "other"}) before_[key];
+    for (const char* key : {"t:hash", "t:jobs", "t:log", "t:large", "t:junk", "other"})
+      before_[key];
     for (auto& [key, contents] : before_) contents = contents_of(key);
   }
 
@@ -79,8 +82,10 @@ class UndoneMistake {
 
   void make_mistake() {
     Stage::Words deletion{"EVAL",
-                          "for _, key in ipairs(KEYS) do redis.call('del', key) end",
-                          std::to_string(deleted_strings + 3),
+                          "if redis.call('get', table.remove(KEYS, 1)) then "
+                          "for _, key in ipairs(KEYS) do redis.call('del', key) end end",
+                          std::to_string(deleted_strings + 4),
+                          "consent",
                           "t:hash",
                           "t:jobs",
                           "t:large"};
@@ -91,10 +96,18 @@ class UndoneMistake {
     }
     stage_.require(stage_.ask(stage_.any(), deletion) == "nil", "the script fails");
     stage_.require(stage_.ask(stage_.any(), overwrite) == "OK", "MSET fails");
+    stage_.expect(stage_.any(), "XDEL t:log 1-1", "1");
   }
 
   void write_later(const std::string& key) {
     if (later_.insert(key).second) stage_.insist(stage_.any(), "SET " + key + " later", "OK");
+  }
+
+  // As a worker does with a job.
+  void consume_if_restored(const std::string& key) {
+    if (contents_of(key) != before_[key]) return;
+    stage_.insist(stage_.any(), "DEL " + key, "1");
+    consumed_.insert(key);
   }
 
   std::vector<undo::PastQuestion> find_mistake() {
@@ -111,8 +124,10 @@ class UndoneMistake {
         questions.push_back(
             {tenant_, {.index = run.before}, {}, names_causes_ ? cause : undo::CauseFilter()});
       questions.back().until = backup::Moment{.index = run.after};
+      questions.back().unfiltered_bytes = 0;
     }
-    std::multiset<std::string> expected{"DEL of 28 by default", "MSET of 11 by default"};
+    std::multiset<std::string> expected{"DEL of 28 by default", "MSET of 11 by default",
+                                        "XDEL of 1 by default"};
     if (names_causes_) expected.insert("SET of 2 by default");
     stage_.require(found == expected && history->problems.empty(),
                    fmt::format("the history shows {}", fmt::join(found, ", ")));
@@ -126,6 +141,8 @@ class UndoneMistake {
       watched_ = words[1 + random.below(words.size() - 1)];
     if (words[0] == "MULTI" && !watched_.empty() && later_.size() < 12 && random.chance(0.5))
       write_later(std::exchange(watched_, ""));
+    if (words[0] == "MULTI" && random.chance(0.15) && !std::exchange(is_acknowledged_, true))
+      stage_.insist(stage_.any(), "XACK t:log g 2-1", "*");
     if (words[0] != "EXEC" || faults_left_ == 0 || random.chance(0.6)) return false;
     --faults_left_;
     const uint64_t fault = random.below(6);
@@ -143,12 +160,14 @@ class UndoneMistake {
 
   Result<void> restore(const undo::PastQuestion& question) {
     COTERIE_TRY(past, undo::read_past_keys(store_, chains_, question, {}));
+    stage_.require(is_sharded_ || past.has_omitted_keys, "a restore holds all keys");
     undo::LiveCluster cluster(source_, 0, stage_.patience());
     COTERIE_TRY(plan, undo::make_plan(std::move(past), {tenant_, tenant_, true}, cluster));
     COTERIE_CHECK(undo::carry_out(plan, cluster, [](uint64_t) {}));
     for (const undo::PlannedKey& key : plan.keys) {
       stage_.require(!key.is_written() || key.is_done, "a restore leaves out " + key.name);
-      stage_.require(key.fate != undo::Fate::kept || later_.contains(key.name),
+      stage_.require(key.fate != undo::Fate::kept || later_.contains(key.name) ||
+                         consumed_.contains(key.name) || (key.name == "t:log" && is_acknowledged_),
                      "a restore keeps " + key.name);
     }
     return {};
@@ -156,8 +175,11 @@ class UndoneMistake {
 
   void restore_through_faults(const undo::PastQuestion& question) {
     source_.before_request = [this](auto words) { return disturb(words); };
-    for (bool was_killed = true; was_killed && !stage_.broken();) {
+    bool repeats = stage_.random().chance(0.3);  // although it has succeeded
+    for (bool was_killed = true;
+         (was_killed || std::exchange(repeats, false)) && !stage_.broken();) {
       stage_.await_whole();
+      consume_if_restored("t:2");
       const Result<void> done = restore(question);
       was_killed = std::exchange(source_.is_cut_off, false);
       if (!done && !was_killed) stage_.require(false, "a restore fails: " + done.error().message);
@@ -171,6 +193,11 @@ class UndoneMistake {
       const std::string now = contents_of(key);
       if (later_.contains(key)) {
         stage_.require(now.contains("later"), "a restore overwrites a later write of " + key);
+      } else if (consumed_.contains(key)) {
+        stage_.require(now == contents_of("t:none"), "a restore brings " + key + " back twice");
+      } else if (key == "t:log" && is_acknowledged_) {
+        stage_.require(!stage_.ask(stage_.any(), "XPENDING t:log g").contains("2-1"),
+                       "a restore undoes an acknowledgement");
       } else {
         stage_.require(now == contents, fmt::format("after a restore, {} is not as it was", key));
       }
@@ -186,7 +213,8 @@ class UndoneMistake {
   backup::Shipper shipper_{source_, store_, {.fast = true}};
   std::vector<backup::Chain> chains_;
   std::map<std::string, std::string> before_;  // the mistake
-  std::set<std::string> later_;
+  std::set<std::string> later_, consumed_;
+  bool is_acknowledged_ = false;  // the pending entry of t:log
   std::string watched_;
   int faults_left_ = 6;
 };

@@ -1,4 +1,4 @@
-"""`coterie backup history`, `backup show` and `restore --url` with real clusters. Races and faults are in coterie/tools/transfer_trial/undo_incident.cc."""
+"""`coterie backup history`, `backup show` and `restore --url` with real clusters. Races and faults are in coterie/tools/rehearsal/undo_rehearsal.cc."""
 
 import json
 import re
@@ -12,6 +12,10 @@ from importing import FAR_MS, contents, fill, raw, run
 
 GUIDE = (ROOT / "docs/operate/undo.md").read_text()
 DELETE_ALL = "for _, key in ipairs(KEYS) do redis.call('unlink', key) end"
+
+
+def without_notes(found):
+    return {(db, key): value for (db, key), value in found.items() if key != b"coterie:restored"}
 
 
 class UndoTest(ClusterTest):
@@ -67,7 +71,7 @@ class Guide(UndoTest):
         for command, shown in steps:
             printed = self.coterie(*shlex.split(command), cwd=self.folder)
             self.assertEqual(*(re.sub(r"\d{4}-\S*Z", "TIME", one) for one in (printed, shown)))
-        self.assertEqual(contents(self.client), {**before, (0, b"t1:old-cart"): before[0, b"t1:cart"]})
+        self.assertEqual(without_notes(contents(self.client)), {**before, (0, b"t1:old-cart"): before[0, b"t1:cart"]})
 
 
 class History(UndoTest):
@@ -136,7 +140,7 @@ class Restore(UndoTest):
         for database in 0, 1, 15:
             created = self.fates("--db", database, "--at", at)["create"]
             self.assertEqual(self.fates("--db", database, "--at", at), {"unchanged": len(created)})
-        self.assertTrue((self.ask(*questions), contents(self.client)) == before)
+        self.assertTrue((self.ask(*questions), without_notes(contents(self.client))) == before)
         for database, name in (0, "plain"), (0, "ranks"), (0, "few"), (0, "short"), (0, "events"), (1, "filter"), (1, "vectors"), (1, "document"):
             shown = self.read("backup", "show", "--db", database, "--name", name, "--json")
             self.assertEqual(shown["type"], self.ask(f"SELECT {database}", f"TYPE {name}")[1].decode())
@@ -175,6 +179,26 @@ class Restore(UndoTest):
         self.restore(*flags, "--overwrite")
         self.assertEqual(self.ask(question, "SELECT 2", "GET copy:both")[::2], [[b"1", b"1", None, b"1", b"1", None, None], b"1"])
 
+    def test_no_later_run_brings_back_what_a_client_has_consumed(self):
+        self.begin()
+        self.ask("RPUSH t:jobs 1", "SET t:wrong 1")
+        at = self.back_up()
+        self.ask("DEL t:jobs", "SET t:wrong 2")
+        flags = "--prefix", "t:", "--at", at, "--until", self.back_up()
+        self.assertEqual(self.fates(*flags[:4], code=1), {"create": ["t:jobs"], "kept": ["t:wrong"]})
+        self.assertEqual(self.ask("LPOP t:jobs"), [b"1"])
+        self.assertEqual(self.fates(*flags, code=1), {"change": ["t:wrong"], "kept": ["t:jobs"]})
+        self.assertEqual(self.fates("--name", "t:jobs", "--at", at, "--overwrite"), {"create": ["t:jobs"]})
+        self.assertGreater(self.ask("TTL coterie:restored")[0], 0)
+
+    def test_keys_that_have_filled_the_memory_are_deleted(self):
+        self.begin()
+        self.ask("SET t:a 1")
+        at = self.back_up()
+        self.ask("DEL t:a", ("SET", "t:junk", bytes(3_000_000)), "CONFIG SET maxmemory 1mb")
+        self.assertEqual(self.fates("--prefix", "t:", "--at", at, "--until", self.back_up()), {"create": ["t:a"], "delete": ["t:junk"]})
+        self.assertEqual(self.ask("MGET t:a t:junk"), [[b"1", None]])
+
     def test_only_the_named_cause_is_undone(self):
         self.begin()
         ann = self.as_user("ann")
@@ -194,9 +218,9 @@ class Restore(UndoTest):
         before, at = contents(self.client), self.back_up()
         self.ask("FLUSHALL", "COTERIE SETQUOTA tenant 300000 PREFIX t:")
         self.assertIn("At least 600 of 601 keys are restored", self.restore("--prefix", "t:", "--at", at, code=1))
-        self.assertEqual(self.ask("DBSIZE", "COTERIE SETQUOTA tenant 9000000 PREFIX t:")[0], 600)
+        self.assertEqual(self.ask("DBSIZE", "COTERIE SETQUOTA tenant 9000000 PREFIX t:")[0], 601)  # with the notes
         self.assertEqual(self.fates("--prefix", "t:", "--at", at), {"create": ["t:large"], "unchanged": 600})
-        self.assertTrue(contents(self.client) == before)
+        self.assertTrue(without_notes(contents(self.client)) == before)
 
     @long_test
     def test_a_huge_filter_is_named(self):
