@@ -126,7 +126,6 @@ TEST(EverythingMutants, OfErasures) {
   std::iota(seeds.begin(), seeds.end(), 1);
   for (const auto& [mutant, file] : {std::pair("erasure-keeps-segments", ".log"),
                                      {"erasure-keeps-value-files", ".values"},
-                                     {"erasure-keeps-journal", "shared.journal"},
                                      {"erasure-waits-for-no-peer", ""}}) {
     PlanOptions options;
     options.focus = "erasure";
@@ -135,6 +134,26 @@ TEST(EverythingMutants, OfErasures) {
                 ::testing::ContainsRegex(std::string(file) + ".* of node"))
         << mutant;
   }
+}
+
+// A value stays in the journal only if its sync overlaps that of another group, and neither a restart nor a
+// small ring removes it. Few drawn plans have all of that, so these are given it.
+TEST(EverythingMutants, OfAnErasureThatSparesTheJournal) {
+  PlanOptions options;
+  options.focus = "erasure";
+  std::string reason;
+  for (; options.seed <= 40 && !reason.contains("shared.journal"); ++options.seed) {
+    Plan plan = draw_plan(options);
+    if (plan.shards == 0) continue;
+    plan.faults.clear();
+    plan.shard_changes.clear();
+    plan.pause_us = 3'000;
+    plan.knobs.sync_delay_us = 2'000;
+    plan.knobs.segment_kib = plan.knobs.lone_entries = plan.knobs.side_runs = 0;
+    const auto failure = try_plan("erasure-keeps-journal", plan);
+    if (failure && !try_plan("", plan)) reason = failure->reason;
+  }
+  EXPECT_THAT(reason, HasSubstr("shared.journal of node"));
 }
 
 TEST(EverythingMutants, OfTheBlocksInIncrements) {
