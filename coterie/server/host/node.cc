@@ -227,7 +227,7 @@ void Node::work_across_groups() {
     if (stop_ != Stop::none) sharding_->mover.stop();
     sharding_->turn(world_.now().monotonic);
   }
-  backups_->turn();
+  if (!backups_->is_idle()) backups_->turn();
   router_->queues().turn();
 }
 
@@ -245,7 +245,7 @@ void Node::answer_clients() {
   append_answers(answers_, router_->queues().take_answers());
   if (sharding_) sharding_->take_answers(answers_);
   if (control_.eventual_writes().has_work()) control_.eventual_writes().take_own_reply(answers_);
-  append_answers(answers_, backups_->take_answers());
+  if (!backups_->is_idle()) append_answers(answers_, backups_->take_answers());
   append_answers(answers_, erasures_->take_answers());
   replica_waits_->take_answers(answers_);
   append_answers(answers_, placement_->take_answers());
@@ -266,8 +266,8 @@ Instant Node::sync_logs() {
 
 void Node::send_and_sync() {
   Instant next = std::min({groups_->finish_turn(), sync_logs(), placement_->next_deadline(),
-                           router_->queues().next_deadline(), replica_waits_->next_deadline(),
-                           backups_->next_deadline()});
+                           router_->queues().next_deadline(), replica_waits_->next_deadline()});
+  if (!backups_->is_idle()) next = std::min(next, backups_->next_deadline());
   own_world_->network().end_turn(sharding_ && control_.has(Feature::baseline));
   if (sharding_) next = std::min(next, sharding_->next_deadline());
   if (stop_ == Stop::none) next = std::min(next, erasures_->next_deadline());

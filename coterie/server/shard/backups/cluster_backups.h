@@ -30,6 +30,10 @@ class ClusterBackups {
   void read(node::Ticket ticket, uint64_t reader, const node::BackupRequest& request);
   void end(uint64_t reader);
 
+  // Then the next three have nothing to do. It is inline, because each turn of a node asks.
+  bool is_idle() const {
+    return readers_.empty() && answers_.empty() && copies_.size() == 0 && logs_.is_idle();
+  }
   void turn();
   Instant next_deadline() const;
   std::vector<std::pair<node::Ticket, Response>> take_answers();

@@ -23,6 +23,7 @@ class GroupLogs {
   void read(node::Ticket ticket, const node::BackupRequest& request);
   void turn(Instant now);
   Instant next_deadline() const;
+  bool is_idle() const { return reads_.empty() && answers_.empty(); }
   std::vector<std::pair<node::Ticket, Response>> take_answers() {
     return std::exchange(answers_, {});
   }
