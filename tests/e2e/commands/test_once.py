@@ -59,3 +59,11 @@ class Once(ClusterTest):
             in_threads(clients, count)
         self.assertEqual(int(cluster.leader().client().get("orders")), clients * each)
         self.assertEqual(len(seen), clients * each)
+
+    def test_the_reply_is_kept_and_the_number_is_remembered(self):
+        cluster = self.cluster(1)
+        client = cluster[1].client()
+        self.assertEqual(client.execute_command("ONCE", "c", 1, "INCR", "n"), 1)
+        self.assertEqual(client.execute_command("ONCE", "c", 1, "INCR", "n"), 1)
+        self.assertEqual(client.execute_command("ONCE", "c", 2, "INCR", "n"), 2)
+        self.assertEqual(client.get("n"), "2")
