@@ -45,7 +45,13 @@ class BlockCosts : public ::testing::Test, protected TieredLog {
   // As a node does it.
   std::string fetch_and_run(const Words& words) {
     values->trim();
-    fetch_for(words);
+    WantedValues wanted;
+    const std::string request = encoded(words);
+    std::vector<std::string_view> args;
+    do {
+      want_values(log.state.data(), CommandView::trusted(request), wanted, args);
+      wanted.fetch();
+    } while (wanted.take_second_look());
     return run(words);
   }
 };

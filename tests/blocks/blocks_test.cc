@@ -44,7 +44,15 @@ class RandomCollections : public ::testing::TestWithParam<Mix> {
 
   void run_on_both(const LogDriver::Words& words) {
     for (TieredLog* one : {&plain_, &cold_}) one->log.now_ms += 3;
-    if (random_.chance(0.5)) cold_.fetch_for(words);
+    if (random_.chance(0.5)) {
+      WantedValues wanted;
+      const std::string request = encoded(words);
+      std::vector<std::string_view> args;
+      do {
+        want_values(cold_.log.state.data(), CommandView::trusted(request), wanted, args);
+        wanted.fetch();
+      } while (wanted.take_second_look());
+    }
     ASSERT_TRUE(cold_.run(words) == plain_.run(words))
         << fmt::format("{:.60}", fmt::join(words, " ")).substr(0, 300);
   }

@@ -5,16 +5,13 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include <gtest/gtest.h>
 
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
-#include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/testing/log_driver.h"
-#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state::blocks {
 
@@ -67,16 +64,6 @@ struct TieredLog {
   }
 
   std::string run(const Words& words) { return log.run(session, words); }
-  // Fetches the blocks that the request will use.
-  void fetch_for(const Words& words) {
-    WantedValues wanted;
-    const std::string request = encoded(words);
-    std::vector<std::string_view> args;
-    do {
-      want_values(log.state.data(), CommandView::trusted(request), wanted, args);
-      wanted.fetch();
-    } while (wanted.take_second_look());
-  }
   Footprint footprint() const { return log.state.data().keyspace.footprint(); }
   const Value& value_of(std::string_view key) const {
     return log.state.data().keyspace.find(0, KeyPlace(key), 0)->value;
