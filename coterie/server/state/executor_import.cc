@@ -203,7 +203,10 @@ void Executor::run_import_record(std::span<const std::string_view> args, ReplyBu
   record.failed = static_cast<uint64_t>(parse_integer(args[3]).value_or(0));
   record.failure = args[4];
   record.shared = record.shared && args[5] != "emptied";
+  const bool was_partial = is_partial_standby(state_);
   store_import_record(state_, std::move(record));
+  if (!was_partial && is_partial_standby(state_) && state_.has(Feature::promotions))
+    ++shard_for_write(state_).catalog_version;  // see feed_readers.h
   reply.simple("OK");
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/standby.h"
 
 namespace coterie::state {
 
@@ -25,13 +26,14 @@ bool names_feed(const StateData& state, const CommandView& request) {
   return names_feed(state, request.db(), scope);
 }
 
-bool may_skip_collection(const StateData& group, uint64_t catalog, const CommandView& request) {
-  if (!may_lack_feeds(group, catalog)) return false;
+bool needs_newer_catalog(const StateData& group, uint64_t catalog, const CommandView& request) {
+  if (!is_too_old_for(group, catalog)) return false;
   const CommandDefinition& command = *command_by_number(request.command());
   // The commands of FEED always wait. A node's own questions name no version.
   const bool is_own =
       command.kind == CommandClass::internal && command.number != number::exec && catalog == 0;
-  return !is_own && !command.has(trait_of_feeds) && names_feed(group, request);
+  return !is_own &&
+         (is_standby(group) || (!command.has(trait_of_feeds) && names_feed(group, request)));
 }
 
 }  // namespace coterie::state

@@ -123,7 +123,7 @@ Refusal refusal_for_catalog(const StateData& state, const RoutedHeader& header) 
 Obstacle obstacle_to_routed(const StateData& state, const RoutedHeader& header,
                             const CommandDefinition& command, const CommandView& request,
                             const Scope& scope) {
-  if (may_skip_collection(state, header.catalog, request)) return {Refusal::moved};
+  if (needs_newer_catalog(state, header.catalog, request)) return {Refusal::moved};
   if (may_lack_script_flushes(state, header.catalog) && !header.scripts_complete &&
       names_new_source(state, scope))
     return {Refusal::moved};

@@ -7,7 +7,9 @@ namespace coterie::rehearsal {
 namespace {
 
 TEST(Rehearsals, OfAStandby) {
-  for (const uint64_t seed : {1, 2, 6}) EXPECT_EQ(rehearse_standby(seed), std::nullopt) << seed;
+  // In the last one, a node of a sharded standby is behind in the control group.
+  for (const uint64_t seed : {1, 2, 6, 700'005})
+    EXPECT_EQ(rehearse_standby(seed), std::nullopt) << seed;
 }
 
 TEST(Rehearsals, OfAMistakeThatIsUndone) {

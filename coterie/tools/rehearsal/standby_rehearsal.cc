@@ -62,7 +62,10 @@ class StandbyRehearsal {
       switch_by_force(east_, west_);
       switch_as_planned(west_, east_);
     }
-    return east_.stage.broken() ? east_.stage.broken() : west_.stage.broken();
+    // One region goes on when the other is broken, so its failure may be a mere consequence.
+    const auto &of_east = east_.stage.broken(), &of_west = west_.stage.broken();
+    if (of_east && of_west) return *of_east + "; and in the other region, " + *of_west;
+    return of_east ? of_east : of_west;
   }
 
  private:

@@ -47,13 +47,13 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
   return options;
 }
 
-// The replica may have a feed that its node does not know. Then reads go to the leader's service, which
-// keeps their commands, and so can tell whether they name that feed.
-bool is_ahead_in_feeds(const node::Replica* replica, const node::ControlGroup& control) {
-  if (replica == nullptr || replica->state().data().feeds == nullptr) return false;
+// The replica may have a feed or a standby's round that its node does not know. Then reads go to the leader's
+// service, which keeps their commands, and so can tell whether to refuse them.
+bool is_ahead_of_node(const node::Replica* replica, const node::ControlGroup& control) {
+  if (replica == nullptr) return false;
   const node::Catalog* known = control.catalog();
   const bool is_sharded = known != nullptr && known->data().shard != nullptr;
-  return state::may_lack_feeds(replica->state().data(),
+  return state::is_too_old_for(replica->state().data(),
                                is_sharded ? known->data().shard->catalog_version : 0);
 }
 
@@ -150,7 +150,7 @@ bool DataGroup::keeps_up(Instant now) const {
                                     options().replica.request_timeout / 4);
   return complete_at && !removed() && !closing_ && !disk_is_full() &&
          now - complete_at->monotonic <= lag_max &&
-         !is_ahead_in_feeds(replica_.get(), host_.control);
+         !is_ahead_of_node(replica_.get(), host_.control);
 }
 
 void DataGroup::read_for(CallId call, const GroupRead& read, bool stale, bool no_touch) {
@@ -205,7 +205,7 @@ void DataGroup::send_callers_away() {
 void DataGroup::on_reply(node::Ticket ticket, Reply reply) {
   service_.activity().not_touching.erase(ticket);
   if (const auto found = local_reads_.find(ticket); found != local_reads_.end()) {
-    if (found->second.linearizable && is_ahead_in_feeds(replica_.get(), host_.control))
+    if (found->second.linearizable && is_ahead_of_node(replica_.get(), host_.control))
       reply = state::encode_answer(state::RoutedOutcome{});  // as in give_reads_back()
     host_.answers.emplace_back(found->second.call, std::move(reply));
     local_reads_.erase(found);

@@ -275,7 +275,7 @@ void GroupService::on_read_reply(node::Ticket ticket, Response reply) {
   // Only now has this replica applied all that came before the read.
   const RemoteRead& read = found->second.read;
   if (!read.stale && replica_ != nullptr &&
-      state::may_skip_collection(state().data(), read.catalog,
+      state::needs_newer_catalog(state().data(), read.catalog,
                                  state::CommandView::trusted(read.command.view())))
     reply = state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
   add_event(streams_.at(found->second.from), ReadReply{read.number, std::move(reply)});

@@ -339,7 +339,7 @@ class MemoryCluster {
     view.args(args);
     if (state.data().shard == nullptr || state.data().shard->catalog_version < call.catalog)
       return state::refusal_answer(state::Refusal::behind);
-    if (state::may_skip_collection(state.data(), call.catalog, view))
+    if (state::needs_newer_catalog(state.data(), call.catalog, view))
       return state::refusal_answer(state::Refusal::moved);
     const auto refusal =
         state::refuse_misrouted_read(state.data(), state::command_table(), command, view, args);
