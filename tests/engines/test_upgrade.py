@@ -33,10 +33,13 @@ def released_program(release=RELEASE, variable="COTERIE_RELEASED_0_5"):
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
         # That release treats every warning as an error, also those that newer compilers have added.
         subprocess.run(["cmake", "--preset", "release", "-DCOTERIE_TESTS=OFF", "-DCMAKE_CXX_FLAGS=-w", "-DCMAKE_C_FLAGS=-w"], cwd=folder, check=True)
-        subprocess.run(["cmake", "--build", "build/release", "--target", "coterie", "-j", str(len(os.sched_getaffinity(0)))], cwd=folder, check=True)
+        # From 0.5 on, backups and standbys need a second program. `coterie` comes last, since it marks the build as complete.
+        names = ["coterie-transfer", "coterie"] if os.path.exists(f"{folder}/cli/transfer/main.cc") else ["coterie"]
+        subprocess.run(["cmake", "--build", "build/release", "--target", *names, "-j", str(len(os.sched_getaffinity(0)))], cwd=folder, check=True)
         program.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(f"{folder}/build/release/coterie", f"{program}.new")
-        os.replace(f"{program}.new", program)
+        for name in names:
+            shutil.copy(f"{folder}/build/release/{name}", f"{program}.new")
+            os.replace(f"{program}.new", program.with_name(name))
     return str(program)
 
 
