@@ -84,7 +84,7 @@ DATA_TYPES = [
 
 def output_of(*words: object, **options: Any) -> str:
     command = [str(word) for word in words]
-    said = subprocess.run(command, capture_output=True, text=True, **options)
+    said: subprocess.CompletedProcess[str] = subprocess.run(command, capture_output=True, text=True, **options)
     if said.returncode != 0:
         sys.exit(f"{' '.join(command)}\nended with {said.returncode}: {said.stdout}{said.stderr}")
     return said.stdout

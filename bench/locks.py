@@ -35,8 +35,10 @@ def main() -> None:
     with ExitStack() as stack:
         columns = {"coterie": servers.coterie(stack), "etcd": servers.etcd(stack)}
         for contenders in arguments.contenders:
-            rounds = take_turns(lambda name: json.loads(output_of(contest, name, columns[name].leader_port(), contenders, round(arguments.seconds * 1000))),
-                                columns, arguments.rounds)
+            def turn(name: str) -> Figures:
+                return dict(json.loads(output_of(contest, name, columns[name].leader_port(), contenders, round(arguments.seconds * 1000))))
+
+            rounds = take_turns(turn, columns, arguments.rounds)
             rows.append(summarize(contenders, rounds))
     print_table("Changes of hands a second, and the clients' microseconds of processor time for each", [
         ["contenders", "coterie", "etcd", "ratio (least, most)", f"goal: {RATIO_MIN}x", "clients: coterie / etcd"],

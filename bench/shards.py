@@ -66,7 +66,8 @@ def processor_times(arguments: argparse.Namespace) -> dict[str, Figures]:
         count, nodes, groups = SHAPES[shape]
         with contextlib.ExitStack() as stack:
             clusters = dict(started(stack, nodes, groups) for _ in range(count))
-            return {load.title: microseconds_a_request(clusters, load, arguments) for load in DIRECT_LOADS}
+            times = {load.title: microseconds_a_request(clusters, load, arguments) for load in DIRECT_LOADS}
+        return times
 
     rounds = take_turns(turn, SHAPES, arguments.rounds, alternate=False)
     results = {}
