@@ -14,7 +14,7 @@ namespace coterie::backup::testing {
 namespace {
 
 struct LogAfterSnapshot {
-  std::vector<NodeCluster::Words> commands;
+  std::vector<NodeCluster::Words> commands;  // an empty one lets a deadline pass
   int replays = 0;
   bool omits = false;  // in the last of them
 };
@@ -42,8 +42,11 @@ void check_filter_with(const LogAfterSnapshot& log) {
   source.ask({"pexpire", "other:9", "20000"});
   ASSERT_TRUE(shipper.round());
   for (const NodeCluster::Words& command : log.commands) {
-    if (command.empty()) source.wait(seconds(21));
-    if (!command.empty()) EXPECT_NE(source.ask(command)[0], '-');
+    if (command.empty()) {
+      source.wait(seconds(21));
+    } else {
+      EXPECT_NE(source.ask(command)[0], '-');
+    }
   }
   ASSERT_TRUE(shipper.round());
 
