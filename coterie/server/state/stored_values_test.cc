@@ -233,6 +233,7 @@ TEST_F(StoredState, EarlierValuesWaitForTheirFeedOnTheDisk) {
   SessionDriver plain = log_;
   store_with_small_limits();
   std::vector<LogDriver::Words> commands;
+  commands.reserve(200);
   for (int i = 0; i < 200; ++i) commands.push_back({"hdel", "h" + std::to_string(i), "body"});
   log_.exec(commands);
   EXPECT_GT(storage_.reads, 380u) << "once for the command, and once for the feed";

@@ -81,13 +81,11 @@ class UndoneMistake {
   }
 
   void make_mistake() {
-    Stage::Words deletion{"EVAL",
-                          "if redis.call('get', table.remove(KEYS, 1)) then "
-                          "for _, key in ipairs(KEYS) do redis.call('del', key) end end",
-                          std::to_string(deleted_strings + 4),
-                          "consent",
-                          "t:hash",
-                          "t:jobs",
+    const char* script =
+        "if redis.call('get', table.remove(KEYS, 1)) then "
+        "for _, key in ipairs(KEYS) do redis.call('del', key) end end";
+    Stage::Words deletion{"EVAL",    script,   std::to_string(deleted_strings + 4),
+                          "consent", "t:hash", "t:jobs",
                           "t:large"};
     Stage::Words overwrite{"MSET", "t:junk", "wrong"};
     for (int i = 0; i < deleted_strings + overwritten_strings; ++i) {
