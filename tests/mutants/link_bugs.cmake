@@ -1,6 +1,7 @@
 # The planted bugs that concern slow and broken links, and members that are behind, as in tiering_bugs.cmake.
 storage_bug(disk-overdue-key-is-served OverdueKeys.AreRefusedWhileTheWitnessIsFull)
 storage_bug(flow-groups-overfill-link SlowLinks.GroupsKeepTheQueueOfTheirLinkShort)
+storage_bug(flow-watch-misses-expiry OverdueKeys.AreWatchedAsTheLogHasThem)
 storage_bug(flow-key-outlives-deadline OverdueKeys.AreNotServedJustAfterTheirDeadlineAndDelayNoOtherRead)
 storage_bug(flow-lost-group-leaves-nobody-ready Readiness.LastsWhileAGroupIsDownForEverybodyAndReturnsAfterARestart)
 storage_bug(flow-no-detour BrokenLinks.EveryNodeServesEveryKeyExactlyOnce)

@@ -380,6 +380,23 @@ TEST(OverdueKeys, AreNotServedJustAfterTheirDeadlineAndDelayNoOtherRead) {
   }
 }
 
+TEST(OverdueKeys, AreWatchedAsTheLogHasThem) {
+  NodeCluster cluster(linked_nodes());
+  const auto watch = [&] {
+    return cluster.ask(1, [](Node& node) {
+      const std::string_view key = "a";
+      return node.control().read(*state::command_by_number(state::number::revisions), 0, {&key, 1},
+                                 true);
+    });
+  };
+  ASSERT_EQ(cluster.run(1, {"set", "a", "valid", "px", "200"}), cluster.ok);
+  const std::string before_deadline = watch();
+  for (const NodeId id : cluster.simulation.nodes()) cluster.simulation.stall_disk(id);
+  cluster.simulation.run_for(milliseconds(210));
+  EXPECT_EQ(cluster.read(1, {"get", "a"}, true), "_\r\n");
+  EXPECT_EQ(watch(), before_deadline);
+}
+
 TEST(OverdueKeys, AFollowerDoesNotWaitForAHeartbeat) {
   NodeCluster cluster(linked_nodes());
   for (uint64_t round = 0; round < 6; ++round) {

@@ -78,6 +78,16 @@ OverdueUse use_of_overdue_keys(const state::State& state, const state::CommandVi
   return lists ? OverdueUse::names : OverdueUse::none;
 }
 
+bool is_watch(const state::CommandView& read) {
+  if (read.command() != state::number::read_part || read.argc() != 1)
+    return read.command() == state::number::revisions;
+  const auto part = from_wire<state::ReadPart>(Payload::copy_of(read.arg(0)));
+  if (!part) return false;
+  const auto first = state::CommandView::check(part->commands.view());
+  return first && first->command() == state::number::revisions &&
+         first->size_bytes() == part->commands.size();
+}
+
 state::State without_overdue_keys(const state::State& state, int64_t time_ms) {
   state::StateData data = state.data();
   data.now_ms = time_ms;

@@ -19,7 +19,11 @@ enum class OverdueUse : uint8_t { none, names, contents };
 OverdueUse use_of_overdue_keys(const state::State& state, const state::CommandView& read,
                                int64_t time_ms, std::vector<std::string_view>& args);
 
-// A copy for stale reads, and for those that list or count keys. These must work while the log is full, so that a user
+// Whether it is the read behind a WATCH, or a group's part of that. A stale one must see overdue keys: otherwise it
+// would take them for absent, and EXEC would miss that they have expired since.
+bool is_watch(const state::CommandView& read);
+
+// A copy for other stale reads, and for those that list or count keys. These must work while the log is full, so that a user
 // can find something to delete.
 state::State without_overdue_keys(const state::State& state, int64_t time_ms);
 

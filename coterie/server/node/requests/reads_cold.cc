@@ -19,8 +19,9 @@ constexpr size_t fetching_reads_max = 256;
 
 OverdueUse Reads::overdue_use(const Read& read, const state::State& state, int64_t time_ms) {
   if (time_ms == 0 || !read.wanted) return OverdueUse::none;
-  return use_of_overdue_keys(state, state::CommandView::trusted(read.command.view()), time_ms,
-                             args_);
+  const auto command = state::CommandView::trusted(read.command.view());
+  if (read.stale && is_watch(command)) return OverdueUse::none;
+  return use_of_overdue_keys(state, command, time_ms, args_);
 }
 
 bool Reads::steps_aside(Read& read, const state::State& state) {
