@@ -21,7 +21,8 @@ struct PastQuestion {
   std::optional<backup::Moment> until = {};  // the end of the mistake, which begins after `at`
   // With `until`: only these changes are the mistake. A key then goes back to just before the first of them.
   CauseFilter causes = {};
-  uint64_t unfiltered_bytes = 16u << 20;  // of a snapshot's keys; only tests choose less
+  // So much of a snapshot is kept in any case, since omitting keys doubles the time. Only tests choose less.
+  uint64_t unfiltered_bytes = 256u << 20;
 };
 
 struct PastKey {
