@@ -77,7 +77,7 @@ class Forwarder:
 
     def _pass(self, source, sink, watch):
         with contextlib.suppress(OSError):
-            while data := source.recv(1 << 20):
+            while data := source.recv(1 << 16):  # a throttled link must not fall silent for one large piece
                 self._flows.wait()
                 replacement = watch(data)
                 sink.sendall(data if replacement is None else replacement)
