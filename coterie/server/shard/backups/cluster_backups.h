@@ -30,7 +30,7 @@ class ClusterBackups {
   void read(node::Ticket ticket, uint64_t reader, const node::BackupRequest& request);
   void end(uint64_t reader);
 
-  // Then the next three have nothing to do. It is inline, because each turn of a node asks.
+  // True if turn(), next_deadline() and take_answers() have nothing to do. Inline, because a node asks in each turn.
   bool is_idle() const {
     return readers_.empty() && answers_.empty() && copies_.size() == 0 && logs_.is_idle();
   }
